@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/config/config.hpp"
+#include "broker/rules/zone/packed_zone.hpp"
 #include "broker/text/json/exact_json.hpp"
 
 namespace naru::broker {
@@ -18,13 +19,20 @@ Result<Zone> parse_zone_definition(const Bytes& name, BytesView json) {
     return Error{Errc::invalid, "a name must be 1 to 64 letters, digits, '_', '-' and '.'"};
   }
   const auto body = parse_exact_json(json, zone_json_depth_max);
-  if (!body || !body->contains("geojson") || body->size() != 1 + body->count("margin_m")) {
+  const bool is_packed = body && body->contains("packed") && body->at("packed").is_string();
+  if (!body || !(is_packed || body->contains("geojson")) ||
+      body->size() != 1 + body->count("margin_m")) {
     return Error{Errc::invalid, R"(expected {"geojson": {...}}, and optionally "margin_m")"};
   }
   const auto margin = body->value("margin_m", nlohmann::ordered_json{});
   const auto metres = margin.is_null() ? std::optional<std::uint64_t>{0} : as_whole_number(margin);
   if (!metres || static_cast<double>(*metres) > zone_margin_m_max) {
     return Error{Errc::invalid, "margin_m must be a whole number of metres from 0 to 10,000"};
+  }
+  if (is_packed) {
+    const Result<Bytes> unpacked = unpack_zone(body->at("packed").get<Bytes>());
+    if (!unpacked) return unpacked.error();
+    return Zone::parse(*unpacked, static_cast<double>(*metres));
   }
   const auto& geojson = body->at("geojson");
   return Zone::parse(geojson.is_string() ? geojson.get<Bytes>() : dump_exact_json(geojson),

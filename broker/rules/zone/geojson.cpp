@@ -46,6 +46,13 @@ JsonSpan member_of(const JsonSpan& object, BytesView lower_name) {
   return found;
 }
 
+// GBFS 3 lists a name in several languages. The first one counts.
+Bytes name_in(const JsonSpan& name) {
+  if (name.kind != Kind::array) return text_of(name);
+  JsonWalk::Entry first;
+  return JsonWalk{name.raw}.next(first) ? text_of(member_of(first.value, "text")) : Bytes{};
+}
+
 // Property editors save a number as a string.
 std::optional<double> number_of(const JsonSpan& value) {
   if (value.kind == Kind::number) return nearest_double(value.raw);
@@ -66,6 +73,36 @@ double world_offset(double longitude) { return 360 * std::floor((longitude + 180
 class GeoJsonReader {
  public:
   Result<std::vector<ZoneShape>> read(const JsonSpan& root) {
+    add_document(root);
+    if (error_) return *error_;
+    if (shapes_.empty()) return Error{Errc::invalid, "the GeoJSON has no polygon or circle"};
+    return std::move(shapes_);
+  }
+
+ private:
+  // GBFS has its zones in data.geofencing_zones. MDS has one geography or a list of them.
+  void add_document(const JsonSpan& root) {
+    const JsonSpan gbfs = member_of(member_of(root, "data"), "geofencing_zones");
+    if (gbfs.kind != Kind::missing) return add_features(gbfs);
+    const JsonSpan body =
+        member_of(root, "data").kind == Kind::object ? member_of(root, "data") : root;
+    if (const JsonSpan list = member_of(body, "geographies"); list.kind != Kind::missing)
+      return each_element(list, "\"geographies\"",
+                          [this](const JsonSpan& each) { add_geography(each); });
+    if (const JsonSpan one = member_of(body, "geography"); one.kind != Kind::missing)
+      return add_geography(one);
+    if (member_of(root, "geography_json").kind != Kind::missing) return add_geography(root);
+    add_features(root);
+  }
+
+  void add_geography(const JsonSpan& geography) {
+    geography_name_ = text_of(member_of(geography, "name"));
+    const JsonSpan features = member_of(geography, "geography_json");
+    if (features.kind == Kind::missing) return fail("an MDS geography has no \"geography_json\"");
+    add_features(features);
+  }
+
+  void add_features(const JsonSpan& root) {
     const auto add = [this](const JsonSpan& each) { add_feature(each); };
     check_crs(root);
     if (root.kind == Kind::array) {
@@ -75,12 +112,8 @@ class GeoJsonReader {
     } else {
       add(root);
     }
-    if (error_) return *error_;
-    if (shapes_.empty()) return Error{Errc::invalid, "the GeoJSON has no polygon or circle"};
-    return std::move(shapes_);
   }
 
- private:
   void fail(BytesView cause) {
     if (!error_) error_ = feature_.error(cause);
   }
@@ -105,8 +138,9 @@ class GeoJsonReader {
   void add_feature(const JsonSpan& feature) {
     feature_ = {{}, feature_.feature + 1};
     const JsonSpan properties = member_of(feature, "properties");
-    Bytes name = text_of(member_of(properties, "name"));
+    Bytes name = name_in(member_of(properties, "name"));
     if (name.empty()) name = text_of(member_of(properties, "title"));
+    if (name.empty()) name = geography_name_;
     if (name.empty()) name = text_of(member_of(properties, "id"));
     if (name.empty()) name = text_of(member_of(feature, "id"));
     if (name.size() > feature_name_bytes_max) return fail("the name is longer than 256 bytes");
@@ -216,6 +250,7 @@ class GeoJsonReader {
   std::vector<ZoneShape> shapes_;
   ZoneShape feature_;               // The name and place of the feature that is being read.
   std::optional<double> radius_m_;  // Its property.
+  Bytes geography_name_;            // Of MDS. It names the features that have no name.
   std::size_t points_ = 0;
   std::optional<Error> error_;
 };

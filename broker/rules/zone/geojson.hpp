@@ -1,6 +1,7 @@
 // broker/rules/zone/geojson.hpp
 //
-// Reads the areas of a GeoJSON document (RFC 7946) as drawing tools save it, and writes them.
+// Reads the areas of a GeoJSON document (RFC 7946) as drawing tools save it, or as a GBFS or
+// MDS file holds it, and writes them.
 //
 // No IO. Any thread. Linear in the text, and bounded by the limits in zone.hpp.
 #pragma once

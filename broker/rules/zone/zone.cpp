@@ -18,6 +18,8 @@ Result<Zone> Zone::parse(BytesView geojson, double margin_m) {
   return Zone{std::move(*index), margin_m};
 }
 
+const Bytes& Zone::notice() const { return index_->notice(); }
+
 std::size_t Zone::feature_count() const {
   std::size_t count = 0, previous = 0;
   for (const ZoneShape& shape : index_->shapes()) {
@@ -45,13 +47,13 @@ Bytes ZoneSet::check_reference(BytesView reference) const {
 }
 
 std::optional<ZoneSide> ZoneSet::locate(BytesView reference, GeoPoint point,
-                                        std::optional<double> margin_m) const {
+                                        std::optional<double> margin_m, BytesView* entered) const {
   BytesView feature = reference;
   const BytesView name = take_until(feature, '/');
   const Zone* const zone = zones_.find(name);
   if (zone == nullptr) return std::nullopt;
   if (name.size() != reference.size() && !zone->index().has_feature(feature)) return std::nullopt;
-  return zone->index().locate(point, margin_m.value_or(zone->margin_m()), feature);
+  return zone->index().locate(point, margin_m.value_or(zone->margin_m()), feature, entered);
 }
 
 Bytes ZoneSet::shapes_json(const GeoBox& box, std::size_t limit) const {

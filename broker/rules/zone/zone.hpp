@@ -37,6 +37,8 @@ class Zone {
   double margin_m() const { return margin_m_; }
   std::size_t feature_count() const;  // Of those with an area.
   std::size_t point_count() const;
+  // Returns what was repaired in the geometry, or an empty string.
+  const Bytes& notice() const;
   const ZoneIndex& index() const { return *index_; }
 
  private:
@@ -58,8 +60,10 @@ class ZoneSet {
   // Returns why the reference names nothing, or an empty string.
   Bytes check_reference(BytesView reference) const;
   // Returns nothing for an unknown reference. The default margin is that of the zone.
+  // `entered` gets the name of a feature that the point is inside.
   std::optional<ZoneSide> locate(BytesView reference, GeoPoint point,
-                                 std::optional<double> margin_m = {}) const;
+                                 std::optional<double> margin_m = {},
+                                 BytesView* entered = nullptr) const;
   // Returns a FeatureCollection with a feature for each polygon and circle whose bounds overlap the
   // box. Its properties are `zone` and `name`, and `radius` for a circle, which is a Point. The
   // member `truncated` is true if `limit` or zone_bytes_max has ended the list.

@@ -9,6 +9,8 @@
 #include <boost/geometry/index/rtree.hpp>
 #include <boost/iterator/function_output_iterator.hpp>
 
+#include "broker/rules/zone/slivers.hpp"
+
 BOOST_GEOMETRY_REGISTER_POINT_2D(naru::broker::GeoPoint, double, cs::cartesian, lon, lat);
 
 namespace naru::broker {
@@ -24,6 +26,7 @@ using BoxTree = bg::index::rtree<BoxEntry, bg::index::linear<8>>;
 constexpr double metres_per_degree = earth_radius_m * radians_per_degree;
 // For one zone. bg::is_valid() has no such limit, and needs quadratic time for a dense zigzag.
 constexpr std::size_t edge_comparisons_max = 20'000'000;
+constexpr std::size_t crossings_max = 64;  // That are repaired in one polygon.
 
 template <class Visitor>
 void each_overlap(const BoxTree& tree, const Box& box, const Visitor& visit) {
@@ -93,6 +96,24 @@ class PolygonEdges {
   ZoneSide locate(GeoPoint point, double margin_m) const {
     if (covers(point, [](const Edge&) { return true; })) return ZoneSide::inside;
     return margin_m > 0 && is_near(point, margin_m) ? ZoneSide::in_margin : ZoneSide::outside;
+  }
+
+  // Returns the crossings of each ring with itself.
+  std::vector<RingCrossing> find_crossings(std::size_t& comparisons) const {
+    std::vector<RingCrossing> found;
+    std::size_t first = 0;  // The first edge of the ring.
+    for (std::size_t i = 0; i < edges_.size() && comparisons <= edge_comparisons_max; ++i) {
+      const Edge& edge = edges_[i];
+      if (edge.ring != edges_[first].ring) first = i;
+      each_edge(bounds_of(edge.line), [&](const Edge& other) {
+        ++comparisons;
+        const auto place = static_cast<std::size_t>(&other - edges_.data());
+        if (place > i && other.ring == edge.ring && found.size() < crossings_max &&
+            separates(edge.line, other.line) && separates(other.line, edge.line))
+          found.push_back({edge.ring, i - first, place - first});
+      });
+    }
+    return found;
   }
 
   // Returns why the polygon is invalid, or an empty string. Rings may touch.
@@ -171,8 +192,8 @@ class PolygonEdges {
 
 class ShapeTree final : public ZoneIndex {
  public:
-  ShapeTree(std::vector<ZoneShape> shapes, std::vector<PolygonEdges> edges)
-      : shapes_(std::move(shapes)), edges_(std::move(edges)) {
+  ShapeTree(std::vector<ZoneShape> shapes, std::vector<PolygonEdges> edges, Bytes notice)
+      : shapes_(std::move(shapes)), edges_(std::move(edges)), notice_(std::move(notice)) {
     std::vector<BoxEntry> entries;
     for (const ZoneShape& shape : shapes_) {
       entries.emplace_back(bounds_of(shape), entries.size());
@@ -185,11 +206,15 @@ class ShapeTree final : public ZoneIndex {
   const std::vector<ZoneShape>& shapes() const override { return shapes_; }
   bool has_feature(BytesView name) const override { return names_.contains(name); }
 
-  ZoneSide locate(GeoPoint point, double margin_m, BytesView feature) const override {
+  const Bytes& notice() const override { return notice_; }
+
+  ZoneSide locate(GeoPoint point, double margin_m, BytesView feature,
+                  BytesView* entered) const override {
     ZoneSide side = ZoneSide::outside;
     each_shape(box_around(point, margin_m), [&](std::size_t i, double shift) {
       if (side == ZoneSide::inside || (!feature.empty() && shapes_[i].name != feature)) return;
       side = std::min(side, locate_in(i, {point.lat, point.lon + shift}, margin_m));
+      if (side == ZoneSide::inside && entered != nullptr) *entered = shapes_[i].name;
     });
     return side;
   }
@@ -226,25 +251,65 @@ class ShapeTree final : public ZoneIndex {
 
   std::vector<ZoneShape> shapes_;
   std::vector<PolygonEdges> edges_;  // One for each shape.
-  std::set<BytesView> names_;        // Point into shapes_.
+  Bytes notice_;
+  std::set<BytesView> names_;  // Point into shapes_.
   BoxTree tree_;
   Box bounds_{{}, {}};
 };
 
+// Returns the number of slivers that it has removed.
+std::size_t remove_slivers(ZoneShape& shape, std::size_t& comparisons) {
+  std::size_t removed = 0;
+  for (; removed < crossings_max && comparisons <= edge_comparisons_max; ++removed) {
+    const auto crossings = PolygonEdges{shape.rings}.find_crossings(comparisons);
+    const auto is_removed = [&](const RingCrossing& each) {
+      comparisons += shape.rings[each.ring].size();
+      return remove_twist(shape.rings[each.ring], each);
+    };
+    if (std::ranges::none_of(crossings, is_removed)) break;
+  }
+  return removed + remove_flat_rings(shape.rings);
+}
+
+Bytes check_shape(ZoneShape& shape, std::optional<PolygonEdges>& edges, std::size_t& comparisons) {
+  const bool has_area = orient(shape.rings);
+  Bytes fault = edges.emplace(shape.rings).check(comparisons);
+  return fault.empty() && !has_area ? "a ring encloses no area" : std::move(fault);
+}
+
 }  // namespace
 
 Result<std::shared_ptr<const ZoneIndex>> ZoneIndex::build(std::vector<ZoneShape> shapes) {
-  std::vector<PolygonEdges> edges;
-  edges.reserve(shapes.size());
-  std::size_t comparisons = 0;
+  constexpr std::size_t named_repairs_max = 5;
+  std::vector<ZoneShape> kept;
+  std::vector<PolygonEdges> all_edges;
+  std::size_t comparisons = 0, repairs = 0;
+  Bytes notice;
   for (ZoneShape& shape : shapes) {
-    const bool has_area = orient(shape.rings);
-    const Bytes fault = edges.emplace_back(shape.rings).check(comparisons);
-    if (!fault.empty()) return shape.error(fault);
-    if (!has_area) return shape.error("a ring encloses no area");
+    std::optional<PolygonEdges> edges;
+    if (const Bytes fault = check_shape(shape, edges, comparisons); !fault.empty()) {
+      const Error error = shape.error(fault);
+      if (remove_slivers(shape, comparisons) == 0) return error;
+      if (++repairs <= named_repairs_max)
+        notice.append(notice.empty() ? "" : "; ").append(shape.error("a sliver was removed").text);
+      if (shape.rings.empty()) {  // Only a part of a MultiPolygon may be nothing but a sliver.
+        const bool has_parts =
+            (&shape != &shapes.front() && (&shape - 1)->feature == shape.feature) ||
+            (&shape != &shapes.back() && (&shape + 1)->feature == shape.feature);
+        if (!has_parts) return error;
+        continue;
+      }
+      if (const Bytes left = check_shape(shape, edges, comparisons); !left.empty())
+        return shape.error(left);
+    }
+    kept.push_back(std::move(shape));
+    all_edges.push_back(std::move(*edges));
   }
+  if (kept.empty()) return Error{Errc::invalid, "no ring encloses an area"};
+  if (repairs > named_repairs_max)
+    notice += "; and likewise in " + std::to_string(repairs - named_repairs_max) + " more polygons";
   return std::shared_ptr<const ZoneIndex>{
-      std::make_shared<ShapeTree>(std::move(shapes), std::move(edges))};
+      std::make_shared<ShapeTree>(std::move(kept), std::move(all_edges), std::move(notice))};
 }
 
 }  // namespace naru::broker
