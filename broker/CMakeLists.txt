@@ -1,6 +1,6 @@
 # One library for each folder, lowest first. tools/libraries.cmake explains the arguments.
 
-naru_library(text USES OpenSSL::Crypto)
+naru_library(text USES OpenSSL::Crypto ${CCTZ_LIBRARY})
 naru_library(text/json USES nlohmann_json::nlohmann_json)
 
 naru_library(mqtt)
@@ -104,7 +104,7 @@ include(dashboard/embed.cmake)
 
 # ---- the program
 add_compile_definitions(NARU_VERSION="${PROJECT_VERSION}")
-naru_library(config COLD APART config.cpp profile.cpp USES ${CCTZ_LIBRARY})
+naru_library(config COLD APART config.cpp profile.cpp)
 naru_library(app/store PCH shard)
 naru_library(app/access PCH shard)
 naru_library(app/pipeline COLD PCH shard)

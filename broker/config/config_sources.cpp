@@ -55,6 +55,11 @@ void add_zone_areas(ConfigOutcome& outcome) {
     if (zone.file.empty()) continue;
     if (Result<ZoneArea> area = read_zone_area(zone)) {
       zone.area = std::move(*area);
+      if (const Bytes& repaired = zone.area.compiled->notice(); !repaired.empty()) {
+        const SourceLine& place = zone.places.by_key["file"];
+        outcome.problems.push_back(
+            {Problem::Kind::notice, place.file, place.line, "file " + zone.file + ": " + repaired});
+      }
     } else {
       report(zone.places.by_key["file"], "file " + zone.file + ": " + area.error().text);
     }

@@ -52,9 +52,8 @@ Result<Section> parse_section(const std::string& name, BytesView json,
     if (row == nullptr) return wrong_definition("unknown option '" + key.substr(0, 80) + "'");
     if (key == "lookup")
       return wrong_definition("lookup names a file, so only the file can set it");
-    if (key == "proto_file")
-      return wrong_definition(
-          "proto_file names a file; give proto or proto_descriptor_set instead");
+    if (key == "proto_file" || key == "proto_path")
+      return wrong_definition(key + " names a file; give proto or proto_descriptor_set instead");
     if (std::exchange(previous, key) == key && !row->spec.repeats) {
       return wrong_definition(key + " takes one value");
     }

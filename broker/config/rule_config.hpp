@@ -38,6 +38,7 @@ struct RuleInputConfig {
   PayloadKind payload = PayloadKind::json;
   PayloadCompression compression = PayloadCompression::none;
   std::string proto_file, proto_message;
+  std::vector<std::string> proto_path;
   RuleSchema schema;      // Set by load_config() and parse_rule_definition().
   std::string time_zone;  // Empty for UTC.
   std::string problem;    // Why no message can be read. Set by outline_rule().
@@ -60,6 +61,8 @@ struct RuleConfig : RuleInputConfig {
   std::string key;         // A template such as ${topic[1]}.
   std::string time;        // An expression; empty for the time of arrival.
   std::string position;    // One or two expressions; empty to find it by name.
+  std::string each_key;    // Like `key`, for each element; empty if they share `key`.
+  std::string transient;   // Fields, with commas between them.
   KeyPlaces places;
 
   bool operator==(const RuleConfig&) const = default;

@@ -37,6 +37,9 @@ Bytes version_3_feature_in(BytesView definition) {
 }  // namespace
 
 Result<void> check_rule_format(BytesView definition, FormatVersion version) {
+  const auto options = parse_exact_json(definition, 2);
+  if (options && (options->contains("each_key") || options->contains("transient")))
+    return require_feature(version, Feature::element_keys);
   if (supports(version, Feature::rule_options)) return {};
   const Bytes option = version_3_feature_in(definition);
   return option.empty() ? Result<void>{} : require_feature(version, Feature::rule_options, option);

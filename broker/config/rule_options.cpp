@@ -7,9 +7,9 @@
 
 #include "broker/config/config.hpp"
 #include "broker/config/config_line.hpp"
-#include "broker/config/time_zone.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/rules/rule.hpp"
+#include "broker/text/time_zone.hpp"
 #include "storage/base/base_option.hpp"
 #include "storage/base/limits.hpp"
 
@@ -43,9 +43,11 @@ const std::vector<OptionRow<RuleConfig>>& rule_options() {
     option<&RuleConfig::pace>({.key = "pace", .type = duration, .default_text = "0", .max = 3'600'000, .help = "Interval at which split records appear in the stream, such as 1s for one sample per second. With 0 they all appear at once."}),
     option<&RuleConfig::each_where>({.key = "each_where", .help = "With split: condition that an element must satisfy. It sees the element's fields and the message's other fields."}),
     option<&RuleConfig::each_select>({.key = "each_select", .repeats = true, .help = "With split: fields of each element's record, written as in select. With 'VALUE as ${EXPRESSION}', a list of names and values becomes one record."}),
+    option<&RuleConfig::each_key>({.key = "each_key", .help = "With split: the key of each element, written like key and in its place. For a message that holds many devices, such as a GTFS-realtime feed."}),
     access_option<&RuleConfig::payload, RuleConfig>({.key = "payload", .type = word, .default_text = "json", .words = "json cbor msgpack raw protobuf", .help = "Payload format. raw is a string, which expressions refer to as 'payload'. protobuf requires proto_file."}),
     access_option<&RuleConfig::compression, RuleConfig>({.key = "compression", .type = word, .default_text = "none", .words = "none auto gzip zstd lz4 snappy", .help = "Compression of the payload, which may expand to 1 MiB. auto recognizes a format by its first bytes, and also accepts uncompressed payloads."}),
-    access_option<&RuleConfig::proto_file, RuleConfig>({.key = "proto_file", .help = "With 'payload protobuf': a .proto file or a descriptor set. Imports are relative to its directory. A reload reads the files again."}),
+    access_option<&RuleConfig::proto_file, RuleConfig>({.key = "proto_file", .help = "With 'payload protobuf': a .proto file or a descriptor set. A reload reads the files again."}),
+    access_option<&RuleConfig::proto_path, RuleConfig>({.key = "proto_path", .repeats = true, .help = "A directory in which the imports of proto_file are searched, like -I of protoc. After these come the directory of proto_file and those above it."}),
     access_option<&RuleConfig::proto_message, RuleConfig>({.key = "proto_message", .help = "With 'payload protobuf': the payload's message type. Defaults to the only type that no other type uses."}),
     option<&RuleConfig::lookup>({.key = "lookup", .help = "CSV or JSON lookup table; lookup('COLUMN') returns a value from the message's row. The file is reloaded when it changes."}),
     option<&RuleConfig::lookup_key>({.key = "lookup_key", .help = "Column of the lookup table by which a message's row is found. Its name is a payload field, client_id, topic[1] or similar. Defaults to the first column of a CSV file, and to the member of a JSON table that the message has."}),
@@ -53,6 +55,7 @@ const std::vector<OptionRow<RuleConfig>>& rule_options() {
     option<&RuleConfig::time>({.key = "time", .help = "With 'to $state': expression for the time of measurement, in ISO 8601 or as a Unix time in seconds, milliseconds, microseconds or nanoseconds. If not set or null, the time of arrival counts."}),
     access_option<&RuleConfig::time_zone, RuleConfig>({.key = "time_zone", .help = "Time zone of times that state none: a name such as Asia/Seoul, or an offset such as +09:00. If not set, they are UTC."}),
     option<&RuleConfig::position>({.key = "position", .help = "With 'to $state': the device's position, as 'LATITUDE, LONGITUDE' or as one expression for a string or an object with both. If not set, the position is found by the names of the fields."}),
+    option<&RuleConfig::transient>({.key = "transient", .help = "With 'to $state': fields that are true of one message only, such as an alarm, separated by commas. A message without such a field removes it from the state."}),
     option<&RuleConfig::key>({.key = "key", .default_text = "${client_id}", .help = "Record key; records with the same key stay in order. A template with ${client_id}, ${topic[N]} (level N, from 0), ${field} or ${field.sub} of the payload, or another expression in ${}. For messages from a source or the broker itself, ${client_id} is the topic."}),
   };
   return rows;
@@ -98,8 +101,9 @@ RuleText text_of(const RuleConfig& rule, const LookupTable* table) {
           static_cast<std::uint64_t>(rule.pace.count()),
           rule.time,
           rule.position,
-          {rule.each_where, rule.each_select},
-          std::move(input)};
+          {rule.each_where, rule.each_select, rule.each_key},
+          std::move(input),
+          rule.transient};
 }
 
 void add_dead_letters(std::vector<StreamConfig>& streams) {

@@ -19,6 +19,19 @@ namespace {
 constexpr std::size_t proto_file_bytes_max = std::size_t{4} << 20;
 constexpr std::size_t defined_schema_bytes_max = std::size_t{128} << 10;
 
+// Returns an empty string if no root has the file. One of the directories above proto_file is its
+// root, as `fleet/v1/report.proto` imports "fleet/v1/types.proto".
+std::string find_import(const RuleConfig& rule, const std::filesystem::path& import) {
+  std::vector<std::filesystem::path> roots{rule.proto_path.begin(), rule.proto_path.end()};
+  std::error_code ignored;
+  auto above = std::filesystem::absolute(rule.proto_file, ignored).lexically_normal();
+  while (above.has_relative_path()) roots.push_back(above = above.parent_path());
+  for (const std::filesystem::path& root : roots) {
+    if (std::filesystem::exists(root / import, ignored)) return root / import;
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<RuleSchema> read_rule_schema(const RuleConfig& rule) {
@@ -29,8 +42,13 @@ Result<RuleSchema> read_rule_schema(const RuleConfig& rule) {
   const ProtoImports read_import = [&](BytesView name) -> Result<Bytes> {
     const fs::path relative{name};
     if (relative.is_absolute() || std::ranges::count(relative, fs::path{".."}) != 0)
-      return Error{Errc::invalid, "an import must be in the directory of proto_file, or below it"};
-    const std::string path = fs::path{rule.proto_file}.parent_path() / relative;
+      return Error{Errc::invalid, "an import must be a relative path without '..'"};
+    const std::string path = find_import(rule, relative);
+    if (path.empty()) {
+      return Error{Errc::not_found,
+                   "it is not in the directory of proto_file or above it; set proto_path to the "
+                   "directory that protoc gets as -I"};
+    }
     auto text = read_text(path, proto_file_bytes_max);
     if (!text) return Error{Errc::io, path + ": " + text.error().text};
     digests += sha256(*text);

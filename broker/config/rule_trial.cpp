@@ -48,8 +48,7 @@ Result<void> try_report(const Rule::Outcome& outcome, const storage::MessageView
   if (!report->has_values()) verdict.skipped = "the report has no values";
   if (verdict.findings.odd_field.empty()) verdict.findings.odd_field = report->fault;
   verdict.state = values_json(state.reported.leaves());
-  Bytes scratch;
-  verdict.position = find_position(state.reported.leaves(), state.last_fix_row(nullptr, scratch));
+  verdict.position = state.position(FixFilter::any_later_time);
   return {};
 }
 
@@ -65,9 +64,8 @@ std::string describe_omission(const Rule& rule, Rule::Omission omission) {
   return {};
 }
 
-void judge(const Rule& rule, const LookupTable* table, const storage::MessageView& message,
-           RuleVerdict& verdict) {
-  Rule::Outcome outcome = rule.judge(message, table);
+void describe_outcome(const Rule& rule, Rule::Outcome outcome, const storage::MessageView& message,
+                      RuleVerdict& verdict) {
   verdict.is_taken = outcome.is_taken;
   verdict.findings = outcome.findings;
   if (!outcome.is_taken) {
@@ -102,7 +100,13 @@ Result<RuleVerdict> try_rule(const RuleConfig& rule, const LookupTable* table,
   });
   if (found == rule.from.end()) return verdict;
   verdict.filter = *found;
-  judge(*made, table, message, verdict);
+  Rule::Outcome outcome = made->judge(message, table);
+  for (const Rule::Outcome& each : outcome.others) {
+    if (!is_dead(each.note)) verdict.other_keys.push_back(each.key);
+    if (is_dead(each.note) && outcome.findings.odd_field.empty())
+      outcome.findings.odd_field = "some elements become a dead letter: " + each.note_text;
+  }
+  describe_outcome(*made, std::move(outcome), message, verdict);
   return verdict;
 }
 
@@ -118,6 +122,7 @@ nlohmann::ordered_json verdict_json(const RuleVerdict& verdict) {
           {"taken", verdict.is_taken && verdict.note.empty()},
           {"stream", or_null(verdict.stream)},
           {"key", or_null(verdict.key)},
+          {"other_keys", verdict.other_keys},
           {"dead_letter", or_null(verdict.note)},
           {"reason", or_null(verdict.note_text)},
           {"records", verdict.records},

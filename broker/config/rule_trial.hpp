@@ -24,7 +24,8 @@ struct RuleVerdict {
   bool is_taken = false;  // False if the rule leaves the message out.
   std::string stream;     // Where the message goes: the rule's, or the dead letters.
   std::string key;        // Empty for a dead letter.
-  std::string note;       // Why it is a dead letter: a StreamNote's name; empty: it is none.
+  std::vector<std::string> other_keys;  // With each_key. The rest describes the first key.
+  std::string note;  // Why it is a dead letter: a StreamNote's name; empty: it is none.
   std::string note_text;
   std::vector<std::string> records;  // What readers of the stream will see, or a state's samples.
   std::string skipped;               // Why the message has no effect; empty if it has one.

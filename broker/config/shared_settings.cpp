@@ -18,7 +18,8 @@ std::string setting_digest(BytesView text) { return encode_base64url(sha256(text
 
 bool is_local_to_node(const OptionSpec& spec) {
   static const auto kafka_access = with_kafka_access<SinkConfig>({});
-  const auto keys = {"directory", "lookup", "proto_file", "url", "endpoint", "username"};
+  const auto keys = {"directory", "lookup",   "proto_file", "proto_path",
+                     "url",       "endpoint", "username"};
   return spec.secret || std::ranges::count(keys, spec.key) != 0 ||
          find_option(kafka_access, spec.key) != nullptr;
 }

@@ -28,7 +28,8 @@ class SampleList {
     }
     sample.json = rule_.select.empty() ? Bytes{unchanged} : rule_.select.make_fixed(scope, mode);
     if (scope.fault) return;
-    rule_.report.add_position(scope, sample.json);
+    // A computed member follows the null of a transient field, and so replaces it.
+    rule_.report.add_members(scope, sample.json);
     if (rule_.select.computes_names())
       return pivot(sample, rule_.select.make_computed(scope, mode));
     bytes_ += sample.json.size();

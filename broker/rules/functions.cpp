@@ -7,10 +7,12 @@
 
 #include "broker/mqtt/properties.hpp"
 #include "broker/rules/decoding_functions.hpp"
+#include "broker/rules/unix_time.hpp"
 #include "broker/rules/zone/geo_point.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/hex.hpp"
 #include "broker/text/time_text.hpp"
+#include "broker/text/time_zone.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {
@@ -132,17 +134,33 @@ Value distance(Scope&, Arguments a) {
 
 // ---- times -------------------------------------------------------------------------------------
 
-// Of a time and a zone; nothing where one of them is none.
+// Reads a time as a rule's `time` does. A smaller number than the seconds of 2001 stays
+// milliseconds.
+std::optional<double> millis_of_argument(Scope& scope, const Value& time) {
+  constexpr double seconds_of_2001 = 1e9, seconds_of_2286 = 1e10;
+  const Value number = number_in_cell(time);
+  if (number.is_number() && (number.number() < seconds_of_2001 ||
+                             (number.number() >= seconds_of_2286 && number.number() < 1e15)))
+    return number.number();
+  const std::optional<double> millis = unix_millis_of(time, scope.local_time());
+  if (!millis && !time.is_null()) scope.fail("the time is not a Unix or ISO 8601 time");
+  return millis;
+}
+
+// Of a time and a zone; null if one of them is not valid.
 template <class Make>
-Value at_zone(Arguments a, Make&& make) {
+Value at_zone(Scope& scope, Arguments a, Make&& make) {
   constexpr double farthest = 300'000'000'000'000;  // In milliseconds; beyond any calendar here.
-  const auto zone = a.size() > 1 ? parse_zone(a[1].text) : std::optional<std::int64_t>{0};
-  if (!zone || std::abs(a[0].number()) > farthest) return {};
-  return make(static_cast<std::int64_t>(a[0].number()), *zone);
+  const std::optional<double> time = millis_of_argument(scope, a[0]);
+  if (!time || std::abs(*time) > farthest) return {};
+  const auto millis = static_cast<std::int64_t>(*time);
+  const auto zone =
+      a.size() > 1 ? zone_minutes_at(a[1].text, millis) : std::optional<std::int64_t>{0};
+  return zone ? make(millis, *zone) : Value{};
 }
 
 Value iso_time(Scope& scope, Arguments a) {
-  return at_zone(a, [&](std::int64_t millis, std::int64_t zone) {
+  return at_zone(scope, a, [&](std::int64_t millis, std::int64_t zone) {
     Bytes& made = scope.texts.make();
     append_iso_time(made, millis, zone);
     return made.empty() ? Value{} : Value::of(BytesView{made});
@@ -207,11 +225,11 @@ constexpr FunctionRow rows[] = {
   {"payload_hex", "payload_hex()", "the bytes of the payload in hexadecimal", "", encoded_payload<encode_hex>},
   {"lookup", "lookup(COLUMN)", "that column of the message's row in the rule's lookup table", "t", lookup},
   {"parse_time", "parse_time(TEXT)", "a date and time converted to Unix milliseconds; without a zone, in the rule's time_zone or UTC", "t", parse_time},
-  {"iso_time", "iso_time(MILLIS[, ZONE])", "Unix milliseconds as ISO 8601; ZONE is an offset such as '+09:00'", "n[t]", iso_time},
-  {"hour", "hour(MILLIS[, ZONE])", "0 to 23", "n[t]",
-   [](Scope&, Arguments a) { return at_zone(a, [](auto t, auto zone) { return Value::of(civil_time(t, zone).hour()); }); }},
-  {"weekday", "weekday(MILLIS[, ZONE])", "1 (Monday) to 7 (Sunday)", "n[t]",
-   [](Scope&, Arguments a) { return at_zone(a, [](auto t, auto zone) { return Value::of(civil_time(t, zone).weekday()); }); }},
+  {"iso_time", "iso_time(TIME[, ZONE])", "a Unix or ISO 8601 time as ISO 8601; ZONE is a name such as 'Asia/Seoul' or an offset such as '+09:00', and by default UTC", "a[t]", iso_time},
+  {"hour", "hour(TIME[, ZONE])", "0 to 23", "a[t]",
+   [](Scope& s, Arguments a) { return at_zone(s, a, [](auto t, auto zone) { return Value::of(civil_time(t, zone).hour()); }); }},
+  {"weekday", "weekday(TIME[, ZONE])", "1 (Monday) to 7 (Sunday)", "a[t]",
+   [](Scope& s, Arguments a) { return at_zone(s, a, [](auto t, auto zone) { return Value::of(civil_time(t, zone).weekday()); }); }},
   {"distance", "distance(LAT1, LON1, LAT2, LON2)", "metres between two coordinates", "nnnn", distance},
   {"abs", "abs(NUMBER)", "the absolute value", "n", absolute},
   {"round", "round(NUMBER[, DIGITS])", "rounded to DIGITS decimal places", "n[n]", rounded},
@@ -270,8 +288,10 @@ Bytes fault_of_last(BytesView function, const Bytes* last) {
     return "cannot read the property " + *last + " here";
   }
   const bool has_zone = function == "iso_time" || function == "hour" || function == "weekday";
-  if (!has_zone || parse_zone(*last)) return {};
-  return "'" + *last + "' is not a valid time zone: use an offset such as '+09:00'";
+  if (!has_zone || zone_minutes_at(*last, 0) || parse_time_text(*last)) return {};
+  return "'" + *last +
+         "' is not a valid time zone: use a name such as 'Asia/Seoul', or an offset such as "
+         "'+09:00'";
 }
 
 std::span<const FunctionRow> functions() { return rows; }

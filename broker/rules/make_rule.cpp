@@ -32,6 +32,7 @@ std::optional<TextFault> add_sample_expressions(const RuleText& text, Rule& rule
   const auto add_report = [&](ReportFields& report, FieldList& fields) {
     if (is_given("time", text.time)) fault = report.parse_time(text.time, fields);
     if (is_given("position", text.position)) fault = report.parse_position(text.position, fields);
+    if (is_given("transient", text.transient)) fault = report.parse_transient(text.transient);
   };
   if (text.split.empty() || (!is_state && text.each.where.empty() && text.each.select.empty())) {
     add_report(rule.report, rule.fields);
@@ -116,6 +117,17 @@ Result<Rule> make_rule(const RuleText& text, BytesView* at) {
     return fail("position", "position requires 'to $state'");
   if (text.stream != state_stream && !text.time.empty())
     return fail("time", "time requires 'to $state'");
+  if (text.stream != state_stream && !text.transient.empty())
+    return fail("transient", "transient requires 'to $state'");
+  if (!text.each.key.empty()) {
+    if (text.split.empty() || text.pace != 0)
+      return fail("each_key", "each_key requires 'split NAME', and no pace");
+    auto each_key = KeyTemplate::parse(text.each.key);
+    if (!each_key) return fail("each_key", each_key.error().text);
+    if (!each_key->fields().columns().empty())
+      return fail("each_key", "each_key cannot call lookup()");
+    rule.each_key = std::move(*each_key);
+  }
   BytesView wrong;
   if (auto error = add_expressions(text, rule, wrong)) {
     if (at != nullptr) *at = wrong;
@@ -150,7 +162,8 @@ std::optional<TextFault> fault_in_rule(BytesView option, BytesView line) {
   }
   if (option == "position") return ReportFields{}.parse_position(line, fields);
   if (option == "select" || option == "each_select") return Selection{}.add(line, fields);
-  if (option == "key") {
+  if (option == "transient") return ReportFields{}.parse_transient(line);
+  if (option == "key" || option == "each_key") {
     TextFault fault;
     return KeyTemplate::parse(line, fault) ? std::nullopt : std::optional{fault};
   }

@@ -52,8 +52,7 @@ class MeasurementTimes {
   std::vector<Span> spans_;
 };
 
-// Under a device's id: the times of its open alerts, pending conditions and open trips, in the
-// order of their rows. Under a command's name: those of the values that its guard has rejected.
+// Under a command's name: the times of the values that its guard has rejected.
 struct MeasurementRow {
   std::vector<MeasurementTimes> entries;
 

@@ -21,6 +21,25 @@ std::optional<TextFault> ReportFields::parse_position(BytesView line, FieldList&
   return parser.fault();
 }
 
+std::optional<TextFault> ReportFields::parse_transient(BytesView line) {
+  constexpr std::size_t transient_fields_max = 16;
+  FieldList fields;
+  ExpressionParser parser{line, fields};
+  const auto is_name = [](const JsonStep& step) { return std::holds_alternative<Bytes>(step); };
+  for (bool has_more = true; has_more && !parser.fault(); has_more = parser.take(",")) {
+    const bool is_field = parser.expression().root().op == Expression::Op::field;
+    if (parser.fault()) break;
+    if (!is_field || fields.paths().back().empty() ||
+        !std::ranges::all_of(fields.paths().back(), is_name))
+      parser.fail("expected the name of a field, such as alarm or attributes.alarm");
+  }
+  parser.end();
+  if (!parser.fault() && fields.paths().size() > transient_fields_max)
+    parser.fail("at most 16 fields can be transient");
+  transient_ = fields.paths();
+  return parser.fault();
+}
+
 std::optional<double> ReportFields::time_of(Scope& scope) const {
   const Value value = time_ ? time_->evaluate(scope) : Value{};
   if (time_ && !scope.fault && value.is_null() && scope.odd_field.empty())
@@ -38,6 +57,24 @@ void ReportFields::add_position(Scope& scope, Bytes& report) const {
   if (position_.empty()) return;
   Bytes position = position_.make(scope, Selection::Mode::report);
   if (position != "{}") add_to_object(report, {Bytes{own_position_name}, std::move(position)});
+}
+
+void ReportFields::add_members(Scope& scope, Bytes& report) const {
+  add_position(scope, report);
+  std::vector<JsonSpan> found(transient_.size());
+  if (transient_.empty() || !scan_json(report, transient_, found)) return;
+  null_below_scalars(report, transient_, found);
+  for (std::size_t i = 0; i < transient_.size(); ++i) {
+    if (found[i].kind != JsonSpan::Kind::missing) continue;
+    // A state merges the members of objects that have the same name.
+    Bytes json = "null";
+    for (std::size_t level = transient_[i].size() - 1; level != 0; --level) {
+      Bytes object = "{}";
+      add_to_object(object, {std::get<Bytes>(transient_[i][level]), std::move(json)});
+      json = std::move(object);
+    }
+    add_to_object(report, {std::get<Bytes>(transient_[i].front()), std::move(json)});
+  }
 }
 
 void null_below_scalars(BytesView json, std::span<const JsonPath> paths,

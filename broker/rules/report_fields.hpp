@@ -1,6 +1,6 @@
 // broker/rules/report_fields.hpp
 //
-// ReportFields is the `time` and the `position` of a rule with `to $state`.
+// ReportFields is the `time`, the `position` and the `transient` fields of a rule with `to $state`.
 //
 // No IO. It never changes once it is made, so any thread may use it.
 #pragma once
@@ -13,17 +13,22 @@ class ReportFields {
  public:
   std::optional<TextFault> parse_time(BytesView line, FieldList& fields);
   std::optional<TextFault> parse_position(BytesView line, FieldList& fields);
+  std::optional<TextFault> parse_transient(BytesView line);
 
   bool has_time() const { return time_.has_value(); }
   bool has_position() const { return !position_.empty(); }
+  bool adds_members() const { return has_position() || !transient_.empty(); }
   // Returns Unix milliseconds, or nothing if the time is null or scope.fault is set.
   std::optional<double> time_of(Scope& scope) const;
   // Adds own_position_name unless the message lacks the position. REQUIRES: a JSON object.
   void add_position(Scope& scope, Bytes& report) const;
+  // Does that, and adds null for each transient field that the report lacks.
+  void add_members(Scope& scope, Bytes& report) const;
 
  private:
   std::optional<Expression> time_;
   Selection position_;
+  std::vector<JsonPath> transient_;
 };
 
 // `gps.speed` is not just missing from {"gps": null}, so a state must not keep it. Makes such

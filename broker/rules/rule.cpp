@@ -5,6 +5,7 @@
 #include <boost/container/small_vector.hpp>
 
 #include "broker/mqtt/age_claim.hpp"
+#include "broker/rules/element_keys.hpp"
 #include "broker/rules/expansion.hpp"
 #include "broker/text/json/device_json.hpp"
 
@@ -60,7 +61,7 @@ bool Rule::is_out_at_first(const MessageView& message) const {
 }
 
 Result<void> Rule::read(DecodedPayload& decoded, std::span<JsonSpan> found) const {
-  const bool scans = !found.empty() || !split.empty() || (report.has_position() && select.empty());
+  const bool scans = !found.empty() || !split.empty() || (report.adds_members() && select.empty());
   const bool converts =
       scans || payload == PayloadKind::protobuf || (stream == state_stream && select.empty());
   if (converts && (payload != PayloadKind::json || input.is_bare)) {
@@ -130,7 +131,7 @@ Bytes Rule::device_of(const MessageView& message, const LookupTable* table) cons
 
 Rule::Outcome Rule::make(const DecodedPayload& decoded, Scope& scope) const {
   const MessageView& message = scope.message;
-  KeyTemplate::Made made = key.make(scope);
+  KeyTemplate::Made made = each_key ? KeyTemplate::Made{} : key.make(scope);
   if (made.note != StreamNote::none) return dead(message, made.note, made.note_text);
   Outcome outcome{true, std::move(made.key), StreamNote::none, name, std::nullopt};
   const bool is_state = stream == state_stream;
@@ -141,10 +142,13 @@ Rule::Outcome Rule::make(const DecodedPayload& decoded, Scope& scope) const {
         select.make(scope, is_state ? Selection::Mode::report : Selection::Mode::record);
     if (scope.fault) return dead(message, StreamNote::wrong_type, *scope.fault);
   }
+  if (each_key)
+    return make_parts_by_key(scope, outcome.payload ? BytesView{*outcome.payload} : message.payload,
+                             *each_key);
   if (!split.empty()) return make_parts(scope, std::move(outcome));
-  if (report.has_position()) {
+  if (report.adds_members()) {
     if (!outcome.payload) outcome.payload = message.payload;
-    if (starts_like_object(*outcome.payload)) report.add_position(scope, *outcome.payload);
+    if (starts_like_object(*outcome.payload)) report.add_members(scope, *outcome.payload);
   }
   outcome.head.evidence = evidence_without_time(message);
   if (!report.has_time()) return outcome;
@@ -192,6 +196,29 @@ Rule::Outcome Rule::make_parts(Scope& scope, Outcome outcome) const {
   }
   if (envelope == Envelope::good) note_envelope(outcome);
   return outcome;
+}
+
+// Each key gets an envelope with only its elements. Those without a key become one dead letter.
+Rule::Outcome Rule::make_parts_by_key(Scope& scope, BytesView envelope,
+                                      const KeyTemplate& element_key) const {
+  const MessageView& message = scope.message;
+  if (auto rejected = reject_envelope(message, judge_envelope(envelope, split, beside(message))))
+    return std::move(*rejected);
+  std::vector<Outcome> taken;
+  RuleFindings findings;
+  for (KeyedEnvelope& each : divide_by_key(envelope, split, element_key, scope)) {
+    Outcome part = make_parts(scope, {true, each.key.key, StreamNote::none, name, each.envelope});
+    findings.add(part.findings);
+    if (!part.is_taken) continue;
+    if (each.key.note != StreamNote::none) part = dead(message, each.key.note, each.key.note_text);
+    if (is_dead(part.note)) part.payload = std::move(each.envelope);
+    taken.push_back(std::move(part));
+  }
+  Outcome first = taken.empty() ? not_taken(Omission::no_element) : std::move(taken.front());
+  if (!taken.empty()) taken.erase(taken.begin());
+  first.others = std::move(taken);
+  first.findings = std::move(findings);
+  return first;
 }
 
 const Bytes* Rule::missing_column(const std::vector<Bytes>& columns) const {

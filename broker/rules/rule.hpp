@@ -37,6 +37,7 @@ struct Rule {
   ReportFields report = {};  // Unless the rule splits.
   RuleInput input = {};
   std::optional<ElementRule> elements = {};  // Set if the rule itself looks at each element.
+  std::optional<KeyTemplate> each_key = {};  // If it is set, `key` is not used.
   FieldList fields = {};  // That all of these ask for, the key's first. None: only the key's.
 
   // Why a rule has not taken a message.
@@ -51,7 +52,8 @@ struct Rule {
         false;  // Set if a state rule leaves out a sample, or a payload that is not an object.
     Omission omission = Omission::none;
     RuleFindings findings{};
-    ReportHead head{};  // Of a rule with `to $state`, as if the message had come live.
+    ReportHead head{};              // Of a rule with `to $state`, as if the message had come live.
+    std::vector<Outcome> others{};  // With each_key: those of the further keys. Each is taken.
   };
   Outcome judge(const storage::MessageView& message, const LookupTable* table) const;
   // Returns the key of a message that judge() did not take, or its sender if the key is unknown.
@@ -80,6 +82,7 @@ struct Rule {
   // All that `where` has let pass.
   Outcome make(const DecodedPayload& decoded, Scope& scope) const;
   Outcome make_parts(Scope& scope, Outcome outcome) const;
+  Outcome make_parts_by_key(Scope& scope, BytesView envelope, const KeyTemplate& element_key) const;
   std::optional<Outcome> reject_envelope(const storage::MessageView& message,
                                          Envelope envelope) const;
 };
@@ -101,8 +104,10 @@ struct RuleText {
   struct Each {
     Bytes where;
     std::vector<Bytes> select;
+    Bytes key = {};
   } each = {};
   RuleInput input = {};
+  Bytes transient = {};
 };
 // at: its option that is wrong, where that is one by itself.
 Result<Rule> make_rule(const RuleText& text, BytesView* at = nullptr);

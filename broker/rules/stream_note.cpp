@@ -24,8 +24,13 @@ std::string_view name(StreamNote note) {
 
 NoteText parse_note_text(BytesView note_text) {
   const std::size_t colon = note_text.find(": ");
-  if (colon == BytesView::npos) return {note_text, {}};
-  return {note_text.substr(0, colon), note_text.substr(colon + 2)};
+  const BytesView source = note_text.substr(0, colon);
+  const std::size_t mark = source.find_last_not_of("0123456789");
+  // The notes of sinks and bridges have a space, and can end like a number of a key.
+  const bool is_numbered = mark != BytesView::npos && mark + 1 < source.size() &&
+                           source[mark] == '#' && source.find(' ') == BytesView::npos;
+  return {is_numbered ? source.substr(0, mark) : source,
+          colon == BytesView::npos ? BytesView{} : note_text.substr(colon + 2), source};
 }
 
 Bytes text_of(BytesView rule, const SplitNote& note) {

@@ -44,8 +44,11 @@ constexpr bool is_dead(StreamNote note) {
 struct NoteText {
   BytesView rule;
   BytesView text;
+  // The rule, and the number of the key if a message makes records for several. With the message's
+  // origin, it identifies a record that is sent again.
+  BytesView source;
 };
-// "RULE: TEXT" as note_text has it; names of rules hold no colon.
+// "RULE: TEXT" or "RULE#NUMBER: TEXT", as note_text has it; names of rules hold neither sign.
 NoteText parse_note_text(BytesView note_text);
 
 // What an envelope's note says: which array makes records, and how long after one another.

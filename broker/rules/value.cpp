@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "broker/text/json/number_text.hpp"
+#include "broker/text/number_notation.hpp"
 
 namespace naru::broker {
 
@@ -79,6 +80,12 @@ Value value_of(const JsonSpan& span, Texts& texts) {
 }
 
 Value number_in_cell(const Value& value) {
+  // 7,5 has a decimal comma. 7,500 can be either, so it is no number.
+  if (value.is_cell && value.text.find(',') != BytesView::npos) {
+    const auto number = plain_number(value.text, DecimalMark::comma);
+    const bool is_clear = number && !plain_number(value.text, DecimalMark::point);
+    return is_clear ? Value::of(nearest_double(*number)) : value;
+  }
   const bool is_number = value.is_cell && !value.text.empty() &&
                          value.text.find_first_not_of("0123456789+-.eE") == BytesView::npos &&
                          is_json(value.text);

@@ -72,6 +72,14 @@ enum class Feature : std::uint8_t {
   zstd_packs,         // Replicas pack with LZ4, and a single node writes a row for each record.
   gateways,
   loss_times,  // A replicated lane can use its offsets again after a forced removal.
+  fix_doubts,  // Only the step that merges a wrong position knows that it is no fix.
+  // Late samples give no events. A trip starts at its first fix, and only a timer finds its
+  // silence.
+  watch_details,
+  element_keys,
+  packed_zones,
+  alert_inbox,
+  refusal_list,
 };
 
 struct FeatureRow {
@@ -127,6 +135,12 @@ inline constexpr auto feature_table = std::to_array<FeatureRow>({
     {Feature::zstd_packs, 4, "packing streams and state changes with zstd"},
     {Feature::gateways, 4, "a gateway or a request for open commands"},
     {Feature::loss_times, 4, "storing when a lane has lost entries"},
+    {Feature::fix_doubts, 4, "storing that a position is no fix"},
+    {Feature::watch_details, 4, "this option of an alert or trip"},
+    {Feature::element_keys, 4, "a rule with each_key or transient"},
+    {Feature::packed_zones, 4, "a zone above 900 KiB"},
+    {Feature::alert_inbox, 4, "sorting or filtering open alerts"},
+    {Feature::refusal_list, 4, "listing refused connections"},
 });
 
 static_assert(

@@ -13,6 +13,8 @@
 // Later kinds of device rows are DevicePut records. Pure functions; views borrow the arguments.
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <cstdint>
 #include <optional>
 #include "storage/tables/records.hpp"
@@ -40,11 +42,26 @@ enum class DeviceRowKind : char {
   sender = 'c',
   measurement_times = 'm',
   timed_guard = 'd',
+  fix_doubt = 'x',
+  alert_state = 'e',  // Replaces `alerts`.
+  trip_state = 'o',   // Replaces `trips`.
+  timeline = 'y',
+  gaps = 'b',
+  late_samples = 'q',  // The name after the id is a number.
+  tag_history = 'v',
 };
+
+// Returns true for the kinds of row that telemetry changes.
+constexpr bool follows_reports(DeviceRowKind kind) {
+  using enum DeviceRowKind;
+  constexpr std::array kinds{state,       unfit_values, last_fix, fix_doubt, alerts,      trips,
+                             alert_state, trip_state,   timeline, gaps,      late_samples};
+  return std::ranges::count(kinds, kind) != 0;
+}
 
 struct DeviceRowName {
   DeviceRowKind kind = DeviceRowKind::presence;
-  BytesView id;  // The device's. A zero byte and the name of a shadow or a command can follow.
+  BytesView id;  // The device's. A zero byte and a name, as of a shadow, can follow.
 
   BytesView device() const { return id.substr(0, id.find('\0')); }
 };

@@ -28,7 +28,9 @@ void set_sample_options(BytesView line, RuleText& text) {
   if (const BytesView columns = take_until(line, '\t'); !columns.empty())
     text.each.select.emplace_back(columns);
   text.time = take_until(line, '\t');
-  text.position = line;
+  text.position = take_until(line, '\t');
+  text.each.key = take_until(line, '\t');
+  text.transient = line;
 }
 
 void run(BytesView input) {

@@ -56,9 +56,10 @@ void date_unmerged(hop::StreamAppend& notice, std::span<const hop::StreamAppend>
   notice.note_text = head.encode(rule, format_version_max);
 }
 
-std::optional<hop::StreamAppend> mark_ingested(std::optional<hop::StreamAppend> append) {
-  if (append && is_dead(static_cast<StreamNote>(append->note))) append->note_text += ingest_mark;
-  return append;
+void mark_ingested(std::span<hop::StreamAppend> appends) {
+  for (hop::StreamAppend& each : appends) {
+    if (is_dead(static_cast<StreamNote>(each.note))) each.note_text += ingest_mark;
+  }
 }
 
 }  // namespace
@@ -98,7 +99,8 @@ void RuleEngine::replace(const RuleSet& rules) {
 Rule::Outcome RuleEngine::judge(const Rule& rule, const MessageView& message,
                                 const LookupTable* table) {
   Rule::Outcome outcome = rule.judge(message, table);
-  const std::size_t made = outcome.payload ? outcome.payload->size() : 0;
+  std::size_t made = outcome.payload ? outcome.payload->size() : 0;
+  for (const Rule::Outcome& each : outcome.others) made += each.payload.value_or("").size();
   const std::size_t grown = made - std::min(made, message.payload.size());
   cost_.grown_bytes += grown;
   cost_.steps += std::max(grown, outcome.findings.decoded_bytes) / decoded_bytes_of_step +
@@ -106,10 +108,9 @@ Rule::Outcome RuleEngine::judge(const Rule& rule, const MessageView& message,
   return outcome;
 }
 
-std::optional<hop::StreamAppend> RuleEngine::ask(std::size_t place, const MessageRef& kept,
-                                                 const MessageView& received, Repeat repeat,
-                                                 std::optional<hop::StreamAppend>* unmerged) {
-  if (rules_[place].name.empty()) return std::nullopt;
+void RuleEngine::ask(std::size_t place, const MessageRef& kept, const MessageView& received,
+                     Repeat repeat, std::vector<hop::StreamAppend>* unmerged) {
+  if (rules_[place].name.empty()) return;
   RuleCounts& counts = counts_[place];
   const Rule& rule = rules_[place];
   const LookupTable* const table =
@@ -117,22 +118,24 @@ std::optional<hop::StreamAppend> RuleEngine::ask(std::size_t place, const Messag
   MessageView view = kept->view();
   view.user = received.user;
   view.expires_in = seconds_left(view, store_now_);
-  const auto report_unmerged = [&] {
+  const auto report_unmerged = [&](const Rule::Outcome& part) {
     if (unmerged == nullptr || rule.stream != state_stream || settings_.fleet.devices_per_lane == 0)
       return;
-    Rule::Outcome notice{true, rule.device_of(view, table), StreamNote::none, {}, "{}"};
+    const bool has_own_key = rule.each_key && part.is_taken && !is_dead(part.note);
+    Rule::Outcome notice{
+        true, has_own_key ? part.key : rule.device_of(view, table), StreamNote::none, {}, "{}"};
     notice.head.kind = ReportHead::Kind::lost;
-    *unmerged = append_of(rule, std::move(notice), kept, repeat);
+    unmerged->push_back(append_of(rule, std::move(notice), kept, repeat));
   };
   if (is_disabled(place)) {
     ++counts.passed_over;
-    if (rule.stream != state_stream) return std::nullopt;
+    if (rule.stream != state_stream) return;
     const Rule::Outcome missed = judge(rule, view, table);
-    if (missed.is_taken || missed.is_skipped) report_unmerged();
-    return std::nullopt;
+    if (missed.is_taken || missed.is_skipped) report_unmerged(missed);
+    std::ranges::for_each(missed.others, report_unmerged);
+    return;
   }
   Rule::Outcome outcome = judge(rule, view, table);
-  if (outcome.is_skipped || is_dead(outcome.note)) report_unmerged();
   ++counts.matched;
   if (!outcome.findings.lookup_miss.empty()) ++counts.lookup_misses;
   if (!outcome.findings.odd_field.empty()) ++counts.odd_fields;
@@ -141,11 +144,22 @@ std::optional<hop::StreamAppend> RuleEngine::ask(std::size_t place, const Messag
     ++counts.skipped;
     ++counters_.non_object_reports;
   }
-  if (!outcome.is_taken) return std::nullopt;
-  ++(is_dead(outcome.note) ? counts.dead_letters : counts.taken);
-  if (is_dead(outcome.note)) ++counters_.dead_letters;
-  outcome.head.evidence = outcome.head.evidence.within(evidence_of(passage_of(received)));
-  return append_of(rule, std::move(outcome), kept, repeat);
+  const auto add = [&](Rule::Outcome& part) {
+    if (part.is_skipped || is_dead(part.note)) report_unmerged(part);
+    if (!part.is_taken) return;
+    if (is_dead(part.note)) ++counters_.dead_letters;
+    part.head.evidence = part.head.evidence.within(evidence_of(passage_of(received)));
+    appends_.push_back(append_of(rule, std::move(part), kept, repeat));
+  };
+  std::vector<Rule::Outcome> others = std::move(outcome.others);
+  const bool has_letter =
+      is_dead(outcome.note) || std::ranges::any_of(others, is_dead, &Rule::Outcome::note);
+  if (outcome.is_taken) ++(has_letter ? counts.dead_letters : counts.taken);
+  add(outcome);
+  for (std::size_t i = 0; i < others.size(); ++i) {
+    add(others[i]);
+    appends_.back().note_text.insert(rule.name.size(), '#' + std::to_string(i + 1));
+  }
 }
 
 // A report of an unmerged message goes first, so that the values which another rule takes from the
@@ -154,25 +168,20 @@ std::span<hop::StreamAppend> RuleEngine::ask_all(std::span<const std::size_t> pl
                                                  const TopicClass* topic, const MessageRef& kept,
                                                  const MessageView& received, Repeat repeat) {
   appends_.clear();
-  std::size_t notices = 0;
-  for (const std::size_t place : places) {
-    std::optional<hop::StreamAppend> unmerged;
-    if (auto append = ask(place, kept, received, repeat, &unmerged))
-      appends_.push_back(std::move(*append));
-    if (!unmerged) continue;
-    appends_.insert(appends_.begin(), std::move(*unmerged));
-    ++notices;
-  }
+  std::vector<hop::StreamAppend> notices;
+  for (const std::size_t place : places) ask(place, kept, received, repeat, &notices);
   if (topic != nullptr && topic->kind != TopicKind::rule_input) {
     appends_.push_back(append_to_state(topic->name, kept, repeat));
     if (passage_of(received) != storage::Passage::live &&
         settings_.cluster.supports(Feature::resent_reports))
       appends_.back().note = resent_report_note;
   } else if (topic != nullptr) {
-    if (auto append = ingest(*topic, received, repeat)) appends_.push_back(std::move(*append));
+    ingest(*topic, received, repeat);
   }
-  for (std::size_t i = 0; i < notices; ++i)
-    date_unmerged(appends_[i], std::span{appends_}.subspan(notices));
+  for (hop::StreamAppend& notice : notices) date_unmerged(notice, appends_);
+  if (!notices.empty())
+    appends_.insert(appends_.begin(), std::move_iterator{notices.rbegin()},
+                    std::move_iterator{notices.rend()});
   return finish();
 }
 
@@ -182,8 +191,7 @@ std::span<hop::StreamAppend> RuleEngine::finish() {
   return appends_;
 }
 
-std::optional<hop::StreamAppend> RuleEngine::ingest(const TopicClass& target,
-                                                    const MessageView& received, Repeat repeat) {
+void RuleEngine::ingest(const TopicClass& target, const MessageView& received, Repeat repeat) {
   MessageView view = received;
   view.topic = target.rule_topic;
   const MessageRef message = storage::Message::make(view);
@@ -191,14 +199,18 @@ std::optional<hop::StreamAppend> RuleEngine::ingest(const TopicClass& target,
   // The device chooses the topic, which no ACL has seen, and with it whose state would change.
   const bool is_known = rule != rules_.end(), is_allowed = is_known && rule->stream != state_stream;
   const auto place = static_cast<std::size_t>(rule - rules_.begin());
-  if (is_allowed) return mark_ingested(ask(place, message, received, repeat));
+  if (is_allowed) {
+    const std::size_t earlier = appends_.size();
+    ask(place, message, received, repeat);
+    return mark_ingested(std::span{appends_}.subspan(earlier));
+  }
   // A redrive gives the dead letter to the rule, if that writes to a stream.
   const char* const reason =
       is_known ? ": Basic Ingest cannot change device state" : ": there is no rule of this name";
   Rule::Outcome dead{true, Bytes{received.sender}, StreamNote::no_topic,
                      Bytes{target.name} + reason, std::nullopt};
   ++counters_.dead_letters;
-  return append_of({}, std::move(dead), message, repeat);
+  appends_.push_back(append_of({}, std::move(dead), message, repeat));
 }
 
 // The record gets a new sequence, or the target's readers would drop it as a repeat. A node of an
@@ -219,20 +231,26 @@ hop::StreamAppend RuleEngine::back_to_stream(const DeadLetter& letter, const Sin
 
 std::span<hop::StreamAppend> RuleEngine::ask_again(const DeadLetter& letter) {
   appends_.clear();
-  if (auto append = redrive(letter)) appends_.push_back(std::move(*append));
+  redrive(letter);
   return finish();
 }
 
 // A dead letter has lost its passage, so only a time of its own makes a report fit.
-std::optional<hop::StreamAppend> RuleEngine::redrive(const DeadLetter& letter) {
+void RuleEngine::redrive(const DeadLetter& letter) {
   const BytesView from = parse_note_text(letter.note_text).rule;
   const auto sink = parse_sink_note(from);
   if (sink && !letter.is_sink_removed && settings_.stream_keys.contains(sink->stream))
-    return back_to_stream(letter, *sink);
+    return appends_.push_back(back_to_stream(letter, *sink));
   for (const Bytes& id : redriving_bridges(settings_)) {
     if (!letter.note_text.starts_with(bridge_note(id) + ": ")) continue;
-    return hop::StreamAppend{cluster::lane_of(id), Bytes{bridge_stream}, id,           0,
-                             bridge_note(id),      letter.message,       Repeat::none, {}};
+    return appends_.push_back({cluster::lane_of(id),
+                               Bytes{bridge_stream},
+                               id,
+                               0,
+                               bridge_note(id),
+                               letter.message,
+                               Repeat::none,
+                               {}});
   }
   const auto rule = std::ranges::find(rules_, from, &Rule::name);
   const auto place = static_cast<std::size_t>(rule - rules_.begin());
@@ -243,7 +261,7 @@ std::optional<hop::StreamAppend> RuleEngine::redrive(const DeadLetter& letter) {
     same.key = sink ? letter.key : Bytes{letter.message->view().sender};
     same.note = letter.note;
     same.note_text = letter.note_text;
-    return append_of({}, std::move(same), letter.message, Repeat::none);
+    return appends_.push_back(append_of({}, std::move(same), letter.message, Repeat::none));
   }
   // What had too many keys was made already; its text is "RULE: STREAM: KEY".
   if (letter.note == StreamNote::too_many_keys) {
@@ -251,11 +269,10 @@ std::optional<hop::StreamAppend> RuleEngine::redrive(const DeadLetter& letter) {
     Bytes key{parse_note_text(missed).text};
     Rule::Outcome outcome = rule->put_under(std::move(key), letter.message->view());
     outcome.head.evidence = outcome.head.evidence.within({});
-    return append_of(*rule, std::move(outcome), letter.message, Repeat::none);
+    return appends_.push_back(append_of(*rule, std::move(outcome), letter.message, Repeat::none));
   }
-  auto append = ask(place, letter.message, MessageView{}, Repeat::none);
-  if (may_change_state(letter)) return append;
-  return mark_ingested(std::move(append));
+  ask(place, letter.message, MessageView{}, Repeat::none);
+  if (!may_change_state(letter)) mark_ingested(appends_);
 }
 
 }  // namespace naru::broker

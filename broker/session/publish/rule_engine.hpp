@@ -54,18 +54,17 @@ class RuleEngine {
   const std::vector<RuleCounts>& counts() const { return counts_; }  // By rule.
 
  private:
-  // Nothing: the rule at this place does not want the message. If a state rule cannot take it,
-  // `unmerged` gets the append that reports this to the device's lane.
-  std::optional<hop::StreamAppend> ask(std::size_t place, const storage::MessageRef& kept,
-                                       const storage::MessageView& received, Repeat repeat,
-                                       std::optional<hop::StreamAppend>* unmerged = nullptr);
+  // Adds what the rule at this place makes of the message to `appends_`. If a state rule cannot
+  // take it, `unmerged` gets the appends that report this to the devices' lanes.
+  void ask(std::size_t place, const storage::MessageRef& kept, const storage::MessageView& received,
+           Repeat repeat, std::vector<hop::StreamAppend>* unmerged = nullptr);
   Rule::Outcome judge(const Rule& rule, const storage::MessageView& message,
                       const LookupTable* table);
   hop::StreamAppend append_of(const Rule& rule, Rule::Outcome&& outcome,
                               const storage::MessageRef& kept, Repeat repeat) const;
-  std::optional<hop::StreamAppend> ingest(const TopicClass& target,
-                                          const storage::MessageView& received, Repeat repeat);
-  std::optional<hop::StreamAppend> redrive(const DeadLetter& letter);
+  // These add to `appends_` too.
+  void ingest(const TopicClass& target, const storage::MessageView& received, Repeat repeat);
+  void redrive(const DeadLetter& letter);
   // Returns `appends_`, in the form of the cluster's format version.
   std::span<hop::StreamAppend> finish();
   hop::StreamAppend back_to_stream(const DeadLetter& letter, const SinkNote& was) const;

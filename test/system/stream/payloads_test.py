@@ -298,3 +298,51 @@ def test_integer_keys(send, broker, join):
         assert "the payload is not" in send(name, bytes.fromhex(digits)[:-1])
     join(broker).publish("compact/C1", bytes.fromhex("a2 01 1901a9 21 f5"), 1)
     assert broker.get("/v1/devices/C1/state")["reported"] == {"speed": 42.5, "locked": True}
+
+
+@pytest.mark.parametrize(("name", "item", "value"), [
+    ("cbor", "c48223 1a0005bb71", 37.5665),
+    ("cbor", "c249 010000000000000000", 2**64),
+    ("cbor", "c349 010000000000000000", -1 - 2**64),
+    ("cbor", "fa4144cccd", 12.3),
+    ("msgpack", "ca4144cccd", 12.3),
+    ("msgpack", "d6ff 69563790", "2026-01-01T09:00:00.000Z"),
+    ("msgpack", "d7ff 3b9aca00 69563790", "2026-01-01T09:00:00.250Z"),
+    ("msgpack", "c70cff 00000000 0000000069563790", "2026-01-01T09:00:00.000Z"),
+])
+def test_binary_numbers_and_times_keep_their_meaning(send, name, item, value):
+    head = {"cbor": "a1 6178", "msgpack": "81 a178"}[name]
+    assert send(name, bytes.fromhex(head + item)) == {"x": value}
+
+
+def test_zstd_may_begin_with_a_skippable_frame(send):
+    skippable = bytes.fromhex("502a4d18 02000000 0000")
+    assert send("auto", skippable + CODECS["zstd"][1](b'{"x":1}')) == {"x": 1}
+
+
+@pytest.mark.parametrize("root", [".", "vendor"])
+def test_imports_resolve_from_a_root(start_broker, join, tmp_path, root):
+    for path, text in (
+        (f"{root}/fleet/types.proto", "message Place { int32 floor = 1; }"),
+        ("fleet/report.proto", 'import "fleet/types.proto"; message Report { Place at = 1; }'),
+    ):
+        (tmp_path / path).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / path).write_text(PROTO3 + text)
+    lines = f"payload protobuf\nproto_file {tmp_path}/fleet/report.proto"
+    server = start_broker("", rule("cars", lines + f"\nproto_path {tmp_path}/vendor" * (root != ".")))
+    join(server).publish("cars", bytes.fromhex("0a020803"), 1)
+    assert json.loads(server.records("cars")[0]["payload"]) == {"at": {"floor": 3}}
+
+
+def test_one_message_holds_many_vehicles(start_broker, join):
+    lines = "from feed\nsplit entity\neach_key ${vehicle.id}\n"
+    server = start_broker(
+        "shards 2", f"stream buses\nrule a\n{lines}to buses\nrule b\n{lines}to $state\n")
+    buses = [{"vehicle": {"id": f"bus{number % 5}"}, "speed": number} for number in range(10)]
+    feed = {"id": "gateway", "entity": [*buses, {"speed": 99}]}
+    assert join(server).publish("feed", json.dumps(feed), 1).code < 0x80
+    stored = [(each["key"], json.loads(each["payload"])["speed"]) for each in server.records("buses")]
+    assert sorted(stored) == sorted((each["vehicle"]["id"], each["speed"]) for each in buses)
+    for number in range(5):
+        assert server.get(f"/v1/devices/bus{number}/state")["reported"]["speed"] == number + 5
+    assert len(server.records("dead-letter")) == 2

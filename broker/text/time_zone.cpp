@@ -1,9 +1,10 @@
-// broker/config/time_zone.cpp
-#include "broker/config/time_zone.hpp"
+// broker/text/time_zone.cpp
+#include "broker/text/time_zone.hpp"
 
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
+#include <map>
 #include <mutex>
 #include <set>
 
@@ -75,6 +76,19 @@ Result<TimeZone> find_time_zone(BytesView text) {
   }
   return TimeZone{
       [zone](std::int64_t local, std::int64_t near) { return utc_millis_in(zone, local, near); }};
+}
+
+std::optional<std::int64_t> zone_minutes_at(BytesView text, std::int64_t millis) {
+  if (const auto minutes = parse_zone(text)) return minutes;
+  thread_local std::map<Bytes, cctz::time_zone, std::less<>> known;  // At most all that exist.
+  auto found = known.find(text);
+  if (found == known.end()) {
+    cctz::time_zone zone;
+    if (!is_iana_zone_name(text) || !load_installed_zone(Bytes{text}, zone)) return std::nullopt;
+    found = known.emplace(text, zone).first;
+  }
+  const auto since_epoch = std::chrono::floor<cctz::seconds>(std::chrono::milliseconds{millis});
+  return found->second.lookup(cctz::time_point<cctz::seconds>{since_epoch}).offset / 60;
 }
 
 }  // namespace naru::broker
