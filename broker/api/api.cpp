@@ -148,8 +148,7 @@ Handler make_api(Control& control, ApiParts parts) {
 // An AWS signature is verified only after the body has been read.
 bool carries_file(const HttpRequest& request) {
   const RouteRow* const row = choose_route(request.method, request.path).row;
-  return row != nullptr && row->operation.request == "csv" &&
-         !request.authorization.starts_with("AWS4-");
+  return row != nullptr && row->policy.takes_file && !request.authorization.starts_with("AWS4-");
 }
 
 }  // namespace naru::broker

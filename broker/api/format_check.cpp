@@ -8,6 +8,7 @@
 #include "broker/api/call/control.hpp"
 #include "broker/api/commands/campaign.hpp"
 #include "broker/api/devices/device_filter.hpp"
+#include "broker/api/records/record_routes.hpp"
 #include "broker/config/rule_format.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 
@@ -28,6 +29,27 @@ Result<void> needs_of_token(const HttpRequest& request, FormatVersion version) {
 
 Result<void> needs_of_rule(const HttpRequest& request, FormatVersion version) {
   return check_rule_format(request.body, version);
+}
+
+Result<void> needs_of_watch(const HttpRequest& request, FormatVersion version) {
+  if (Result<void> fits = require_feature(version, Feature::alerts); !fits) return fits;
+  const Json options = parse_json(request.body).value_or(Json{});
+  for (const BytesView key : {"tags", "each_feature", "odometer", "silent"}) {
+    if (options.contains(key) && (key != "silent" || request.path[1] == "trips"))
+      return require_feature(version, Feature::watch_details, key);
+  }
+  return {};
+}
+
+Result<void> needs_of_zone(const HttpRequest& request, FormatVersion version) {
+  const bool is_packed = request.body.size() > zone_record_bytes_max ||
+                         parse_json(request.body).value_or(Json{}).contains("packed");
+  return require_feature(version, is_packed ? Feature::packed_zones : Feature::alerts);
+}
+
+Result<void> needs_of_open_alerts(const HttpRequest& request, FormatVersion version) {
+  if (!request.query.contains("sort") && !request.query.contains("acknowledged")) return {};
+  return require_feature(version, Feature::alert_inbox);
 }
 
 Result<void> needs_of_command(const HttpRequest& request, FormatVersion version) {

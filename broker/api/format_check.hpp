@@ -18,6 +18,9 @@ Result<void> needs(const HttpRequest& /*request*/, FormatVersion version) {
 Result<void> needs_of_filter(const HttpRequest& request, FormatVersion version);
 Result<void> needs_of_token(const HttpRequest& request, FormatVersion version);
 Result<void> needs_of_rule(const HttpRequest& request, FormatVersion version);
+Result<void> needs_of_watch(const HttpRequest& request, FormatVersion version);  // Alert or trip.
+Result<void> needs_of_zone(const HttpRequest& request, FormatVersion version);
+Result<void> needs_of_open_alerts(const HttpRequest& request, FormatVersion version);
 Result<void> needs_of_command(const HttpRequest& request, FormatVersion version);
 Result<void> needs_of_campaign(const HttpRequest& request, FormatVersion version);
 

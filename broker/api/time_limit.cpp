@@ -108,15 +108,21 @@ bool filter_command_list(Json& body, const TimeGrant& grant) {
 
 // The values of an event have no times of their own, and can be older than the event.
 bool filter_event_list(Json& body, const TimeGrant& /*grant*/) {
-  for (Json& event : body.at("events")) event["values"] = Json::object();
+  for (Json& event : body.at("events")) {
+    event["values"] = Json::object();
+    for (const char* const field : {"zone", "feature", "tags"}) event.erase(field);
+  }
+  body.erase("left_out");
   return true;
 }
 
 // A trip starts at the last known position, which can be from before the range.
 bool filter_trip_list(Json& body, const TimeGrant& grant) {
+  body.erase("left_out");
   filter_elements(body.at("trips"), grant, [](Json& trip, const TimeGrant& granted) {
     if (trip["end"] == trip["start"]) trip["end"] = nullptr;
     trip["start"] = nullptr;
+    trip.erase("tags");
     return has_granted_time(trip, "started_at", granted) &&
            has_granted_time(trip, "ended_at", granted);
   });

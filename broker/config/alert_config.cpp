@@ -40,6 +40,8 @@ const std::vector<OptionRow<AlertConfig>>& alert_options() {
     option<&AlertConfig::silent>({.key = "silent", .type = OptionType::duration, .default_text = "0", .max = alert_duration_ms_max, .help = "Raise the alert for a device that has not reported for this long; 0 for never. The broker's own downtime does not count."}),
     option<&AlertConfig::signal>({.key = "signal", .help = "With silent: the one field whose reports count, such as gps.lat. By default any report counts."}),
     option<&AlertConfig::match>({.key = "match", .help = "Pattern of the device ids to which the alert applies, such as van-*. Defaults to all devices."}),
+    option<&AlertConfig::tags>({.key = "tags", .help = "Keys of the device's tags that each event carries, separated by commas."}),
+    option<&AlertConfig::each_feature>({.key = "each_feature", .type = OptionType::boolean, .default_text = "false", .help = "With in_zone(): clear the alert and raise it again when the device moves from one named feature into another."}),
   };
   return rows;
 }
@@ -49,6 +51,9 @@ const std::vector<OptionRow<TripConfig>>& trip_options() {
     option<&TripConfig::begin>({.key = "begin", .help = "Condition on the device's state that begins a trip."}),
     option<&TripConfig::end>({.key = "end", .help = "Condition that ends the trip. Defaults to the negation of begin."}),
     option<&TripConfig::lasts>({.key = "for", .type = OptionType::duration, .default_text = "0", .max = alert_duration_ms_max, .help = "How long end must hold, so that a short stop does not end the trip."}),
+    option<&TripConfig::silent>({.key = "silent", .type = OptionType::duration, .default_text = "15m", .max = alert_duration_ms_max, .help = "End a trip when the device has been silent or without a fix for this long, and at least for the time of for; 0 for never."}),
+    option<&TripConfig::odometer>({.key = "odometer", .help = "Expression for the odometer in metres, such as mileage_km * 1000. If not set, the distance is measured between positions."}),
+    option<&TripConfig::tags>({.key = "tags", .help = "Keys of the device's tags that each trip carries, separated by commas. A change of one of them ends the trip."}),
     option<&TripConfig::speed>({.key = "speed", .help = "Expression whose highest value is the trip's top_speed. Defaults to the field speed."}),
     option<&TripConfig::match>({.key = "match", .help = "Pattern of the device ids whose trips are recorded, such as van-*. Defaults to all devices."}),
   };
@@ -57,7 +62,7 @@ const std::vector<OptionRow<TripConfig>>& trip_options() {
 
 const std::vector<OptionRow<ZoneConfig>>& zone_options() {
   static const std::vector<OptionRow<ZoneConfig>> rows = {
-    option<&ZoneConfig::file>({.key = "file", .help = "GeoJSON file with the zone's area. A reload reads it again."}),
+    option<&ZoneConfig::file>({.key = "file", .help = "GeoJSON, GBFS or MDS file with the zone's area. A reload reads it again."}),
     option<&ZoneConfig::margin>({.key = "margin", .type = OptionType::integer, .default_text = "0", .max = static_cast<std::int64_t>(zone_margin_m_max), .unit = "metres", .help = "Default margin of in_zone() around the zone, against the drift of positions."}),
   };
   return rows;
@@ -77,14 +82,14 @@ Result<std::shared_ptr<const AlertSet>> compile_alerts(const std::vector<AlertCo
   for (const AlertConfig& each : alerts) {
     if (skips(each)) continue;
     alert_definitions.push_back({each.name, each.when, each.clear, ms(each.lasts), ms(each.silent),
-                                 each.match, each.signal});
+                                 each.match, each.signal, each.tags, each.each_feature});
   }
   std::vector<TripDefinition> trip_definitions;
   trip_definitions.reserve(trips.size());
   for (const TripConfig& each : trips) {
     if (skips(each)) continue;
-    trip_definitions.push_back(
-        {each.name, each.begin, each.end, ms(each.lasts), each.speed, each.match});
+    trip_definitions.push_back({each.name, each.begin, each.end, ms(each.lasts), each.speed,
+                                each.match, ms(each.silent), each.odometer, each.tags});
   }
   return AlertSet::compile(alert_definitions, trip_definitions, std::move(unloaded));
 }
@@ -104,8 +109,12 @@ std::optional<ConfigFault> find_expression_fault(const AlertConfig& alert, const
 }
 
 std::optional<ConfigFault> find_expression_fault(const TripConfig& trip, const ZoneSet* zones) {
-  return check_expressions(
-      "trip", trip, {{"begin", trip.begin}, {"end", trip.end}, {"speed", trip.speed}}, zones);
+  return check_expressions("trip", trip,
+                           {{"begin", trip.begin},
+                            {"end", trip.end},
+                            {"speed", trip.speed},
+                            {"odometer", trip.odometer}},
+                           zones);
 }
 
 std::vector<ConfigFault> faults_of_alerting(const AlertingConfig& config) {

@@ -32,16 +32,18 @@ struct AlertingSection {
 };
 
 struct AlertConfig : AlertingSection {
-  std::string when, clear, signal, match;
+  std::string when, clear, signal, match, tags;
   Millis lasts{0};  // The option `for`.
   Millis silent{0};
+  bool each_feature = false;
 
   bool operator==(const AlertConfig&) const = default;
 };
 
 struct TripConfig : AlertingSection {
-  std::string begin, end, speed, match;
+  std::string begin, end, speed, match, odometer, tags;
   Millis lasts{0};  // The option `for`.
+  Millis silent{900'000};
 
   bool operator==(const TripConfig&) const = default;
 };

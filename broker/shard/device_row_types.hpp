@@ -5,7 +5,8 @@
 // A pure function. Any thread.
 #pragma once
 
-#include "broker/fleet/alert/alert_rows.hpp"
+#include "broker/fleet/alert/backlog_rows.hpp"
+#include "broker/fleet/alert/tag_history.hpp"
 #include "broker/fleet/aws_iot/shadow_documents.hpp"
 #include "broker/fleet/device/device_tags.hpp"
 #include "broker/fleet/device/presence_row.hpp"
@@ -41,6 +42,13 @@ bool decode_device_row(DeviceRowKind kind, BytesView value, const Visitor& visit
     case DeviceRowKind::sender: return as("sender", CommandSender{});
     case DeviceRowKind::measurement_times: return as("measurement_times", MeasurementRow{});
     case DeviceRowKind::timed_guard: return as("timed_guard", TimedGuard{});
+    case DeviceRowKind::fix_doubt: return as("fix_doubt", FixDoubt{});
+    case DeviceRowKind::alert_state: return as("alerts", AlertState{});
+    case DeviceRowKind::trip_state: return as("trips", TripState{});
+    case DeviceRowKind::timeline: return as("timeline", TimelineRow{});
+    case DeviceRowKind::gaps: return as("gaps", GapsRow{});
+    case DeviceRowKind::late_samples: return as("late_samples", LateSamplesRow{});
+    case DeviceRowKind::tag_history: return as("tag_history", TagHistory{});
   }
   return false;
 }

@@ -38,12 +38,15 @@ Json zone_list_json(const ZoneCatalog& zones) {
   Json list = Json::array();
   // `zone` is null if it cannot be loaded.
   const auto add = [&list](const Bytes& name, const char* source, const Zone* zone) -> Json& {
-    return list.emplace_back(
+    Json& entry = list.emplace_back(
         Json{{"name", name},
              {"source", source},
              {"margin_m", zone != nullptr ? static_cast<std::uint32_t>(zone->margin_m()) : 0},
              {"features", zone != nullptr ? zone->feature_count() : 0},
              {"points", zone != nullptr ? zone->point_count() : 0}});
+    if (zone != nullptr && !zone->notice().empty())
+      entry["warnings"] = Json::array({zone->notice()});
+    return entry;
   };
   for (const ZoneConfig& zone : zones.of_file()) add(zone.name, "file", zone.area.compiled.get());
   for (const auto& [name, zone] : zones.in_force().all()) {

@@ -102,7 +102,8 @@ class LaneReplayer {
     Report report;
     for (TimedSample& each : reader_.read(row)) {
       Report::Sample& sample = report.samples.emplace_back();
-      sample.update.evidence.measured_at = each.at;
+      sample.update.evidence = {
+          each.at, each.is_device_time ? TimeSource::device_clock : TimeSource::unknown};
       for (const StateLeaf& leaf : each.values)
         sample.bytes += leaf.path.size() + leaf.value.size();
       sample.update.reported = std::move(each.values);

@@ -7,11 +7,16 @@ namespace naru::broker {
 
 Answer list_alert_definitions(Call call);
 Answer list_zone_shapes(Call call);
-std::optional<HttpResponse> scope_open_alerts(HttpRequest& request);
+Answer put_zone(Call call);
+Answer unpack_zone_answer(Call call, HttpResponse response);
+std::optional<HttpResponse> scope_to_granted_devices(HttpRequest& request);
 Answer list_open_alerts(Call call);
 Json merge_open_alerts(const std::vector<Json>& parts, const Query& query);
 std::optional<HttpResponse> name_acknowledger(HttpRequest& request);
 Answer acknowledge_alert(Call call);
+Answer list_open_trips(Call call);
+Json merge_open_trips(const std::vector<Json>& parts, const Query& query);
+Answer end_open_trip(Call call);
 Answer try_alert(Call call);
 
 }  // namespace naru::broker

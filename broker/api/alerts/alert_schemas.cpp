@@ -9,12 +9,15 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::alert_schema
     for:any How long `when` must hold, such as `30s`
     silent:any Raise it for a device that has not reported for this long
     signal:str With `silent`: the one field whose reports count
+    tags:str The keys of the tags that each event carries, separated by commas
+    each_feature:any With in_zone(): `true` raises it anew in each named feature
     match:str The pattern of the devices to which it applies)"},
   {"AlertDefinition", "An alert", R"(
     name!str Its name
     +AlertRequest
     source:DefinitionSource
     problem:str Why it does not work on this node
+    warnings:[str] What is doubtful about it
     missing:[int])"},
   {"AlertDefinitions", "All alerts", R"(
     alerts![AlertDefinition]
@@ -25,9 +28,14 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::alert_schema
     event!AlertChange
     at!int The time of measurement
     values!Object The values that the alert reads
+    zone:str The zone of `feature`
+    feature:str The named feature of a zone that the device is in, or has left
+    tags:Object The tags that the alert carries, as they were at that time
+    late:bool Set if it comes from samples that arrived after newer ones
     reason:AlertClearReason)"},
   {"AlertEvents", "A page of a device's alert events", R"(
     events![AlertEvent]
+    left_out:LeftOutSamples
     next!str?)"},
   {"OpenAlert", "An alert that is raised and not yet cleared", R"(
     alert!str The alert's name
@@ -36,8 +44,10 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::alert_schema
     values!Object The values of that event
     acknowledged_at!int? The time of the first acknowledgement
     acknowledged_by!str? The caller who acknowledged it)"},
-  {"OpenAlerts", "A page of open alerts, by device", R"(
+  {"OpenAlerts", "A page of open alerts", R"(
     alerts![OpenAlert]
+    total:int With `sort=inbox`: the number that match, on all pages
+    unacknowledged:int How many of them nobody has acknowledged
     next!str?
     +Gaps)"},
   {"AlertTrialRequest", "An alert and the records to try it on", R"(
@@ -60,6 +70,9 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::alert_schema
     begin!str The condition that begins a trip
     end:str The condition that ends it; by default the negation of `begin`
     for:any How long `end` must hold, such as `5m`
+    silent:any End it after this long without reports or without a fix; by default `15m`
+    odometer:str The expression for the odometer, in metres
+    tags:str The keys of the tags that each trip carries, separated by commas
     speed:str The expression for the top speed; by default `speed`
     match:str The pattern of the devices to which it applies)"},
   {"TripDefinition", "A kind of trip", R"(
@@ -67,6 +80,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::alert_schema
     +TripRequest
     source:DefinitionSource
     problem:str Why it does not work on this node
+    warnings:[str] What is doubtful about it
     missing:[int])"},
   {"TripDefinitions", "All kinds of trips", R"(
     trips![TripDefinition]
@@ -75,25 +89,50 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::alert_schema
     trip!str The name of its definition
     device!str The device
     started_at!int When `begin` became true
-    ended_at!int When `end` became true
-    start!Coordinates? Its first fix
+    ended_at!int When `end` became true, or else its last sample
+    start!Coordinates? Where the device stood, or its first fix
     end!Coordinates? Its last fix
-    distance_m!num Its length in metres
-    top_speed!num? In the unit that the device reports)"},
+    distance_m!num? Its length in metres; null without positions and odometer
+    distance_source:DistanceSource?
+    top_speed!num? In the unit that the device reports
+    tags:Object The tags that it carries, as they were at its start
+    reason:TripEndReason
+    late:bool Set if it comes from samples that arrived after newer ones)"},
   {"Trips", "A page of a device's trips", R"(
     trips![Trip]
+    left_out:LeftOutSamples
     next!str?)"},
+  {"LeftOutSamples", "The device's late samples that have given no trip or event", R"(
+    samples!int How many, with those that were sent twice
+    from!int The earliest of their times
+    to!int The latest of their times)"},
+  {"OpenTrip", "A trip that is in progress", R"(
+    trip!str The name of its definition
+    device!str The device
+    started_at!int When `begin` became true
+    start!Coordinates? Where the device stood, or its first fix
+    position!Coordinates? Its last fix so far
+    distance_m!num? Its length so far, in metres
+    distance_source!DistanceSource?
+    top_speed!num? In the unit that the device reports
+    tags:Object The tags that it carries)"},
+  {"OpenTrips", "A page of open trips, by device", R"(
+    trips![OpenTrip]
+    next!str?
+    +Gaps)"},
   {"ZoneRequest", "A zone's area", R"(
-    geojson!any A GeoJSON geometry, Feature or FeatureCollection, or its text
+    geojson!any A GeoJSON geometry, Feature or FeatureCollection, a GBFS or MDS file, or its text
     margin_m:int? The default margin of in_zone(), from 0 to 10,000)"},
   {"ZoneDefinition", "A zone that was defined through the API", R"(
     name!str Its name
     problem:str Why it does not work on this node
+    warnings:[str] What is doubtful about it
     +ZoneRequest
     missing:[int])"},
   {"ZoneSummary", "A zone without its area", R"(
     name!str Its name
     problem:str Why it does not work on this node
+    warnings:[str] What is doubtful about it
     source!DefinitionSource
     margin_m!int The default margin of in_zone()
     features!int The number of its features

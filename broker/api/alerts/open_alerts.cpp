@@ -1,40 +1,39 @@
 // broker/api/alerts/open_alerts.cpp
 //
-// Lists and acknowledges the alerts that are raised and not yet cleared. A page is sorted by device
-// and alert, and `next` is ALERT/DEVICE of its last entry.
-#include <algorithm>
-#include <map>
-
+// Lists and acknowledges the alerts that are raised and not yet cleared.
 #include <nlohmann/json.hpp>
 
 #include "broker/api/alerts/alert_routes.hpp"
+#include "broker/api/alerts/open_page.hpp"
 #include "broker/api/call/ask.hpp"
-#include "broker/api/call/list_page.hpp"
-#include "broker/fleet/device/device_pattern.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/shard/shard_core.hpp"
-#include "broker/text/take_until.hpp"
 
 namespace naru::broker {
 namespace {
 
-constexpr NumberRange open_alert_page{1, 1'000, 100};
-
-struct OpenAlertKey {
-  Bytes device, alert;
-
-  auto operator<=>(const OpenAlertKey&) const = default;
-  static OpenAlertKey parse(BytesView cursor) {
-    const BytesView name = take_until(cursor, '/');
-    return {Bytes{cursor}, Bytes{name}};
-  }
+struct OpenAlertQuery : OpenQuery {
+  std::optional<bool> is_acknowledged{};
+  bool is_inbox = false;  // The unacknowledged ones come first, and of each kind the newest.
 };
 
-struct OpenAlertQuery {
-  Bytes alert, device, pattern;  // Each is empty for all.
-  OpenAlertKey after;
-  std::size_t limit = 0;
-};
+Result<OpenAlertQuery> parse_open_alert_query(const Query& query) {
+  const Bytes sort = text_parameter(query, "sort");
+  if (!sort.empty() && sort != "device" && sort != "inbox")
+    return Error{Errc::invalid, "sort must be device or inbox"};
+  const auto is_acknowledged = flag_parameter(query, "acknowledged");
+  if (!is_acknowledged) return is_acknowledged.error();
+  const auto common = OpenQuery::parse(query, "alert", sort == "inbox");
+  if (!common) return common.error();
+  OpenAlertQuery parsed{*common, {}, sort == "inbox"};
+  if (!text_parameter(query, "acknowledged").empty()) parsed.is_acknowledged = *is_acknowledged;
+  return parsed;
+}
+
+// The complement of a time has 20 digits.
+Bytes inbox_rank(bool is_acknowledged, WallMillis raised_at) {
+  return (is_acknowledged ? "1" : "0") + std::to_string(~raised_at);
+}
 
 Json open_alert_entry(BytesView device, const OpenAlert& alert) {
   const bool is_acknowledged = alert.acknowledged_at != 0;
@@ -47,76 +46,65 @@ Json open_alert_entry(BytesView device, const OpenAlert& alert) {
 }
 
 Json open_alerts_on_shard(ShardCore& core, const OpenAlertQuery& query) {
-  std::map<OpenAlertKey, OpenAlert> found;  // The page, and one more.
-  core.lanes().each_lane([&](const LaneState& lane) {
-    if (lane.devices().count(DeviceRowKind::alerts) == 0) return;
-    const DeviceTable::Devices& devices = lane.devices().devices();
-    for (auto at = devices.lower_bound(std::max(query.after.device, query.device));
-         at != devices.end(); ++at) {
-      const Bytes& id = at->first;
-      if (!query.device.empty() && id != query.device) return;
-      if (found.size() > query.limit && id > found.rbegin()->first.device) return;
-      if (at->second.other_rows == 0) continue;
-      if (!query.pattern.empty() && !matches_device(query.pattern, id)) continue;
-      for (OpenAlert& alert : LaneAlerts::open_alerts(lane, id)) {
-        OpenAlertKey key{id, alert.name};
-        if (key <= query.after || (!query.alert.empty() && alert.name != query.alert)) continue;
-        found.emplace(std::move(key), std::move(alert));
-        if (found.size() > query.limit + 1) found.erase(std::prev(found.end()));
-      }
+  OpenPage<OpenAlert> page{query};
+  std::uint64_t total = 0, unacknowledged = 0;
+  const auto add = [&](const Bytes& device, std::vector<OpenAlert>& open) {
+    if (query.is_inbox ? !query.device.empty() && device != query.device : page.is_beyond(device))
+      return false;
+    for (OpenAlert& alert : open) {
+      const bool is_acknowledged = alert.acknowledged_at != 0;
+      if (!query.selects(device, alert.name) ||
+          query.is_acknowledged.value_or(is_acknowledged) != is_acknowledged)
+        continue;
+      ++total;
+      if (!is_acknowledged) ++unacknowledged;
+      page.add(
+          {query.is_inbox ? inbox_rank(is_acknowledged, alert.raised_at) : "", device, alert.name},
+          alert);
     }
-  });
+    return true;
+  };
+  const BytesView first = query.is_inbox ? BytesView{query.device} : page.first_device();
+  core.lanes().each_lane(
+      [&](const LaneState& lane) { each_open_alerts(lane.devices(), first, add); });
   Json alerts = Json::array();
-  for (const auto& [key, alert] : found) alerts.push_back(open_alert_entry(key.device, alert));
-  return {{"alerts", std::move(alerts)}, {"next", nullptr}};
+  for (const auto& [key, alert] : page.entries())
+    alerts.push_back(open_alert_entry(key.device, alert));
+  return {{"alerts", std::move(alerts)},
+          {"next", nullptr},
+          {"total", total},
+          {"unacknowledged", unacknowledged}};
 }
 
 }  // namespace
 
-// Other nodes do not see the token, so its pattern travels in the query.
-std::optional<HttpResponse> scope_open_alerts(HttpRequest& request) {
-  if (request.grant.devices.empty()) return std::nullopt;
-  const Bytes wanted = text_parameter(request.query, "pattern");
-  if (!wanted.empty() && wanted != request.grant.devices) {
-    return refuse(403, "a token with a device pattern cannot choose another; omit pattern");
-  }
-  set_parameter(request, "pattern", request.grant.devices);
-  return std::nullopt;
-}
-
-// GET /v1/open-alerts?alert=&device=&pattern=&limit=&after=
+// GET /v1/open-alerts?alert=&device=&pattern=&acknowledged=&sort=&limit=&after=
 Answer list_open_alerts(Call call) {
-  const Query& query = call.request.query;
-  const auto limit = number_parameter(query, "limit", open_alert_page);
-  if (!limit) co_return refuse(limit.error());
-  const OpenAlertQuery wanted{text_parameter(query, "alert"), text_parameter(query, "device"),
-                              text_parameter(query, "pattern"),
-                              OpenAlertKey::parse(text_parameter(query, "after")),
-                              static_cast<std::size_t>(*limit)};
-  if (wanted.after.device.empty() != wanted.after.alert.empty()) {
-    co_return refuse(400, "after must be the `next` of the previous page");
-  }
-  if (!wanted.pattern.empty() && !is_device_pattern(wanted.pattern)) {
-    co_return refuse(400, "pattern must be a device pattern, such as car-*");
-  }
-  Question<Json> question = [wanted](ShardCore& core) {
+  const Result<OpenAlertQuery> query = parse_open_alert_query(call.request.query);
+  if (!query) co_return refuse(query.error());
+  Question<Json> question = [wanted = *query](ShardCore& core) {
     return open_alerts_on_shard(core, wanted);
   };
   auto asking = ask_all<Json>(call.control, std::move(question));
   const std::vector<Json> parts = co_await std::move(asking);
-  co_return reply(merge_open_alerts(parts, query));
+  co_return reply(merge_open_alerts(parts, call.request.query));
 }
 
 Json merge_open_alerts(const std::vector<Json>& parts, const Query& query) {
-  const ListPage page{
-      "alerts",
-      [](const Json& each) {
-        return each.at("alert").get<Bytes>() + "/" + each.at("device").get<Bytes>();
-      },
-      static_cast<std::size_t>(*number_parameter(query, "limit", open_alert_page)),
-      [](BytesView a, BytesView b) { return OpenAlertKey::parse(a) < OpenAlertKey::parse(b); },
-      [](const Json& each) { return dump(each).size(); }};
-  return page.merge(parts);
+  const OpenAlertQuery wanted = *parse_open_alert_query(query);
+  Json page = merge_open_pages(parts, "alerts", wanted, wanted.is_inbox, [&](const Json& each) {
+    const Bytes rank =
+        inbox_rank(!each.at("acknowledged_at").is_null(), each.at("raised_at").get<WallMillis>());
+    return OpenKey{wanted.is_inbox ? rank : "", each.at("device").get<Bytes>(),
+                   each.at("alert").get<Bytes>()};
+  });
+  if (!wanted.is_inbox) return page;  // Only that order has counted them all.
+  for (const char* const count : {"total", "unacknowledged"}) {
+    std::uint64_t sum = 0;
+    for (const Json& part : parts) sum += part.at(count).get<std::uint64_t>();
+    page[count] = sum;
+  }
+  return page;
 }
 
 // A forwarded request has no caller, so the name replaces the body.
@@ -138,7 +126,7 @@ Answer acknowledge_alert(Call call) {
   auto committing = call.control->commit(shard, std::move(acknowledge));
   const bool is_committed = co_await std::move(committing);
   if (!is_committed) co_return not_committed();
-  const OpenAlertQuery wanted{name, device, {}, {}, 1};
+  const OpenAlertQuery wanted{{name, device, {}, {}, 1}};
   Question<Json> question = [wanted](ShardCore& core) {
     return open_alerts_on_shard(core, wanted);
   };

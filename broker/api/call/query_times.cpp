@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "broker/net/http/reply.hpp"
+#include "broker/text/date_alone.hpp"
 #include "broker/text/time_text.hpp"
 
 namespace naru::broker {
@@ -35,7 +36,9 @@ Result<QueryTimes> query_times(const Query& query) {
   if (!from) return from.error();
   if (!to) return to.error();
   if (*from > *to) return Error{Errc::invalid, "from must not be after to"};
-  return QueryTimes{*from, *to};
+  constexpr WallMillis day = 86'400'000;
+  const bool is_one_day = *from == *to && is_date_alone(text_parameter(query, "to"));
+  return QueryTimes{*from, is_one_day ? *to + day - 1 : *to};
 }
 
 }  // namespace naru::broker

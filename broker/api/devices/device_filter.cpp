@@ -2,6 +2,7 @@
 #include "broker/api/devices/device_filter.hpp"
 
 #include "broker/api/call/ask.hpp"
+#include "broker/api/devices/position_list.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/fleet/device/tag_change.hpp"
 
@@ -23,8 +24,8 @@ bool DeviceFilter::matches(const ShardCore& core, const DeviceTable& devices,
   }
   if (!condition) return true;
   const Result<DeviceState> state = decode_state(devices.find({DeviceRowKind::state, device}));
-  const ConditionContext context{zones_of(core), tags_row,
-                                 devices.find({DeviceRowKind::last_fix, device})};
+  const FixFilter fixes = committed_fixes(devices, device);
+  const ConditionContext context{zones_of(core), tags_row, &fixes};
   return state && condition->check(device, state->reported, context).empty();
 }
 

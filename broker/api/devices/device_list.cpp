@@ -288,7 +288,7 @@ Json device_json(ShardCore& core, BytesView device) {
     json["gateway"] = gateway;
   json["disconnect_reason"] = text(has_ended ? disconnect_reason_name(row->reason) : "");
   json["queued"] = queue_depth(core, lane, device);
-  json["position"] = position_json(lane.devices(), device);
+  json["position"] = position_json(lane.devices(), device, core.lanes().context().wall);
   json["tags"] = tags_json(decode_tags(lane.devices().find({DeviceRowKind::tags, device})).tags);
   return json;
 }

@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/list_page.hpp"
-#include "broker/fleet/device/geo_position.hpp"
+#include "broker/fleet/device/device_state.hpp"
 #include "broker/net/http/reply.hpp"
 
 namespace naru::broker {
@@ -14,10 +14,16 @@ constexpr std::size_t usual_state_bytes = 4'096;  // A larger document counts as
 
 }  // namespace
 
-Json position_json(const DeviceTable& devices, BytesView device) {
-  const Result<DeviceState> state = decode_state(devices.find({DeviceRowKind::state, device}));
-  const Bytes* const last_fix = devices.find({DeviceRowKind::last_fix, device});
-  const auto position = state ? find_position(state->reported.leaves(), last_fix) : std::nullopt;
+FixFilter committed_fixes(const DeviceTable& devices, BytesView device) {
+  return FixFilter::decode(devices.find({DeviceRowKind::last_fix, device}),
+                           devices.find({DeviceRowKind::fix_doubt, device}));
+}
+
+Json position_json(const DeviceTable& devices, BytesView device, WallMillis now) {
+  Result<DeviceState> state = decode_state(devices.find({DeviceRowKind::state, device}));
+  if (!state) return {};
+  state->fixes = committed_fixes(devices, device);
+  const auto position = state->position(now);
   if (!position) return {};
   return {{"lat", position->lat()}, {"lon", position->lon()}, {"at", position->at}};
 }
@@ -32,7 +38,7 @@ Json position_page(ShardCore& core, std::size_t first_lane, std::size_t document
       const Bytes& row = device.state;
       if (row.empty()) continue;
       read += 1 + row.size() / usual_state_bytes;
-      Json entry = position_json(state.devices(), id);
+      Json entry = position_json(state.devices(), id, core.lanes().context().wall);
       if (entry.is_null()) continue;
       entry["id"] = id;
       entry["connected"] = core.lanes().present(id) != nullptr;

@@ -8,13 +8,15 @@
 // position_page() runs on a shard. The rest is pure.
 #pragma once
 
+#include "broker/fleet/device/fix_filter.hpp"
 #include "broker/net/http/reply.hpp"
 #include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 
 // Returns {"lat": ..., "lon": ..., "at": ...}, or null if the device has reported no position.
-Json position_json(const DeviceTable& devices, BytesView device);
+Json position_json(const DeviceTable& devices, BytesView device, WallMillis now);
+FixFilter committed_fixes(const DeviceTable& devices, BytesView device);
 
 // Starts at `first_lane`, and ends with the lane in which it has read `documents` state documents.
 Json position_page(ShardCore& core, std::size_t first_lane, std::size_t documents);

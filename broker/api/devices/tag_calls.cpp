@@ -64,7 +64,7 @@ awaitable<std::optional<TagVerdict>> commit_tags(Control* control, TagBatch batc
   const auto verdict = std::make_shared<TagVerdict>();
   std::function<bool(ShardCore&, std::uint64_t)> change =
       [batch = std::move(batch), verdict](ShardCore& core, std::uint64_t request) {
-        *verdict = change_lane_tags(core.lanes(), core.fleet().presence(), batch, request);
+        *verdict = change_lane_tags(core.lanes(), core.fleet(), batch, request);
         return true;
       };
   auto committing = control->commit(shard, std::move(change));

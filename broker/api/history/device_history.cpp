@@ -4,10 +4,12 @@
 #include "broker/api/call/ask.hpp"
 #include "broker/api/history/history_routes.hpp"
 #include "broker/api/history/sample_search.hpp"
+#include "broker/fleet/alert/watch_rows.hpp"
 #include "broker/fleet/history/signal_history.hpp"
 #include "broker/fleet/history/track_formats.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/shard/shard_core.hpp"
+#include "broker/text/json/json_object_writer.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/options.hpp"
 
@@ -72,6 +74,14 @@ struct DeviceLogPage {
   Bytes entries;
 };
 
+Bytes left_out_json(const LeftOutSamples& left_out) {
+  JsonObjectWriter json;
+  json.number("samples", left_out.count);
+  json.number("from", left_out.from);
+  json.number("to", left_out.to);
+  return json.finish();
+}
+
 // NOLINTBEGIN(performance-unnecessary-value-param): coroutines.
 Answer list_device_log(Call call, const DeviceLog* log) {
   const Bytes device = call.request.path[2];
@@ -105,9 +115,18 @@ Answer list_device_log(Call call, const DeviceLog* log) {
     if (progress->end != ScanProgress::End::complete)
       next = '"' + std::to_string(progress->next) + '"';
   }
-  Bytes body = "{\"";
-  body.append(log->list).append("\":[").append(page->entries).append("],\"next\":").append(next);
-  co_return HttpResponse{200, body + '}', {}};
+  Question<LeftOutSamples> about_late = [device](ShardCore& core) {
+    return committed_left_out(core.lanes().lane(cluster::lane_of(device)).devices(), device);
+  };
+  auto counting =
+      ask<LeftOutSamples>(call.control, call.control->shard_of(device), std::move(about_late));
+  const LeftOutSamples left_out = co_await std::move(counting);
+  JsonObjectWriter body;
+  body.raw(log->list, '[' + page->entries + ']');
+  if (left_out.count != 0 && left_out.from <= times->to && left_out.to >= times->from)
+    body.raw("left_out", left_out_json(left_out));
+  body.raw("next", next);
+  co_return HttpResponse{200, body.finish(), {}};
 }
 
 }  // namespace
@@ -143,11 +162,14 @@ Answer get_device_history(Call call) {
 Answer get_device_track(Call call) {
   auto search = parse_sample_search(call.request);
   if (!search) co_return refuse(search.error());
-  const auto points = number_parameter(call.request.query, "points", history_points);
-  if (!points) co_return refuse(points.error());
   const Bytes name = text_parameter(call.request.query, "format");
   const TrackFormat* const format = find_track_format(name.empty() ? "geojson" : BytesView{name});
   if (format == nullptr) co_return refuse(400, "format must be geojson, gpx or csv");
+  // A file is kept, so it is thinned only if it must be.
+  NumberRange range = history_points;
+  if (format->name != "geojson") range.fallback = history_points_max;
+  const auto points = number_parameter(call.request.query, "points", range);
+  if (!points) co_return refuse(points.error());
 
   const Bytes device = search->device;
   const auto builder = std::make_shared<TrackBuilder>();

@@ -12,6 +12,7 @@
 #include "broker/api/records/record_mirror.hpp"
 #include "broker/api/records/record_routes.hpp"
 #include "broker/auth/password_hash.hpp"
+#include "broker/config/alert_catalog.hpp"
 #include "broker/config/rule_schema.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/net/http/json_fields.hpp"
@@ -22,8 +23,6 @@ namespace {
 
 constexpr std::size_t definition_name_bytes = 256, definition_bytes = std::size_t{16} * 1024;
 constexpr std::size_t rule_body_bytes = std::size_t{384} * 1024;  // With an encoded schema.
-// With every byte escaped, a zone and a full page of records fit into one message between nodes.
-constexpr std::size_t zone_body_bytes = std::size_t{900} * 1024;
 constexpr std::uint64_t definition_wait_s = 30;
 
 struct DefinitionKind {
@@ -76,10 +75,10 @@ Result<Bytes> user_record(BytesView body) {
 Result<void> check_definition_size(const HttpRequest& request) {
   if (request.body.size() <= definition_bytes) return {};
   if (kind_in(request).kind == storage::zone_kind) {
-    if (request.body.size() <= zone_body_bytes) return {};
+    if (request.body.size() <= zone_record_bytes_max) return {};
     return Error{Errc::no_space,
-                 "a zone of the API can have at most 900 KiB; define a larger one in the "
-                 "configuration file"};
+                 "a zone of the API can have about 150,000 points; simplify it, or define it in "
+                 "the configuration file"};
   }
   if (kind_in(request).kind != storage::rule_kind)
     return Error{Errc::no_space, "a definition can have at most 16 KiB"};
@@ -98,8 +97,18 @@ Result<Bytes> definition_record(const HttpRequest& request) {
   if (!body || !body->is_object()) return Error{Errc::invalid, "the body must be a JSON object"};
   if (body->value("name", Json{}) == Json(name)) body->erase("name");  // As GET returns it.
   body->erase("problem");
+  body->erase("warnings");
   normalize_whole_numbers(*body);
   return dump(*body);
+}
+
+// Returns what is doubtful about a definition that is in force.
+std::vector<Bytes> warnings_of(const Control& control, BytesView kind, const Bytes& name) {
+  const std::shared_ptr<const AlertCatalog> catalog = control.alerts();
+  const Zone* const zone =
+      catalog && kind == storage::zone_kind ? catalog->zone_set->all().find(name) : nullptr;
+  if (zone != nullptr && !zone->notice().empty()) return {zone->notice()};
+  return {};
 }
 
 // Deletes the definition if `json` is empty.
@@ -128,6 +137,10 @@ Answer change_definition(Call call, Bytes json) {
   Json answer = definition_json({name, 0, json});
   if (json.empty()) answer["deleted"] = true;
   if (!missing.empty()) answer["missing"] = missing;
+  if (const auto warnings =
+          json.empty() ? std::vector<Bytes>{} : warnings_of(*call.control, kind, name);
+      !warnings.empty())
+    answer["warnings"] = warnings;
   co_return reply(answer, is_new ? 201 : 200);
 }
 

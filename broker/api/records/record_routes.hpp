@@ -8,6 +8,8 @@ namespace naru::broker {
 Answer list_definitions(Call call);
 Answer get_definition(Call call);
 Answer put_definition(Call call);
+// With every byte escaped, a zone and a full page of records fit into one message between nodes.
+inline constexpr std::size_t zone_record_bytes_max = std::size_t{900} * 1024;
 Answer delete_definition(Call call);
 Answer list_records(Call call);
 Answer get_record(Call call);

@@ -13,6 +13,8 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::stream_schem
     split:str The array whose elements become records
     pace:str The interval between split records
     payload:str `json`, `cbor`, `msgpack`, `raw` or `protobuf`
+    each_key:str The key of each element, for a message that holds many devices
+    transient:str With `$state`: the fields that are true of one message only
     each_where:str The condition that an element must satisfy
     each_select:any The fields of an element's record
     position:str The expressions for latitude and longitude
@@ -29,6 +31,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::stream_schem
     payload_hex:str The payload in hexadecimal
     client_id:str The publisher)"},
   {"RuleVerdict", "What a rule makes of a message", R"(
+    other_keys:[str] With `each_key`: the further keys. The other fields describe the first.
     rule!str The rule's name
     matched!bool Whether a filter matches the topic
     filter!str? That filter

@@ -12,6 +12,7 @@
 namespace naru::broker {
 
 inline constexpr std::size_t alerts_max = 256, trips_max = 16;
+inline constexpr std::uint64_t trip_silent_ms_default = 900'000;
 
 struct AlertDefinition {
   Bytes name;
@@ -22,6 +23,8 @@ struct AlertDefinition {
   std::uint64_t silent_ms = 0;
   Bytes match{};   // A device pattern; empty for all devices.
   Bytes signal{};  // With `silent_ms`: the field that must be reported; empty for any.
+  Bytes tags{};    // The keys of the tags that its events carry, with commas between them.
+  bool each_feature = false;  // Set if a move into another feature of a zone raises it anew.
 
   bool operator==(const AlertDefinition&) const = default;
 };
@@ -33,6 +36,9 @@ struct TripDefinition {
   std::uint64_t for_ms = 0;  // How long `end` must last.
   Bytes speed{};             // An expression; empty for the field `speed`.
   Bytes match{};
+  std::uint64_t silent_ms = trip_silent_ms_default;  // 0 if no silence ends a trip.
+  Bytes odometer{};                                  // An expression, in metres.
+  Bytes tags{};
 
   bool operator==(const TripDefinition&) const = default;
 };

@@ -3,7 +3,8 @@
 // The rows that hold a device's open alerts and its trips in progress.
 //
 // No IO. Values. Their fields are a stored format. Bounded by alerts_max and trips_max entries.
-// Each member `measured` is stored in the device's MeasurementRow.
+// AlertRow and TripRow are the rows of format version 3. AlertState and TripState replace them, and
+// also store the members that the entries' fields() leave out.
 #pragma once
 
 #include "broker/fleet/device/geo_position.hpp"
@@ -90,16 +91,54 @@ struct AlertRow {
   }
 };
 
+// The feature of a zone that an alert has last found the device in.
+struct ZoneVisit {
+  std::uint64_t definition = 0;
+  Bytes zone, feature;
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(definition, zone, feature);
+  }
+};
+
+struct AlertState : AlertRow {
+  std::vector<ZoneVisit> visits;
+
+  bool empty() const { return AlertRow::empty() && visits.empty(); }
+  template <class Archive>
+  void fields(Archive& a) {
+    AlertRow::fields(a);
+    for (OpenAlert& each : open) a(each.measured);
+    for (PendingCondition& each : pending) a(each.measured);
+    a(visits);
+  }
+};
+
+struct OdometerReading {
+  std::uint64_t mm = 0;
+  WallMillis at = 0;  // When it first had this value.
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(mm, at);
+  }
+};
+
 struct OpenTrip {
   Bytes name;
   std::uint64_t definition = 0;
   WallMillis started_at = 0;
-  std::optional<GeoPosition> start{};  // The trip's first fix.
+  std::optional<GeoPosition> start{};  // Where the device stood, or the trip's first fix.
   std::optional<GeoPosition> last{};   // The distance is measured up to here.
   std::uint64_t distance_mm = 0;
   Bytes top_speed{};            // A JSON number, or empty.
   bool has_moved = false;       // Set if a speed at or after `last` has shown movement.
   MeasurementTimes measured{};  // Of `start`, which can be older than the trip.
+  WallMillis heard_at = 0;  // The last sample that has shown the trip to go on; 0 if not stored.
+  std::optional<OdometerReading> odometer{};
+  std::uint64_t odometer_mm = 0;  // The distance by the odometer.
+  Bytes tags{};                   // A JSON object; empty if the definition carries none.
 
   template <class Archive>
   void fields(Archive& a) {
@@ -114,6 +153,34 @@ struct TripRow {
   template <class Archive>
   void fields(Archive& a) {
     a(open);
+  }
+};
+
+// Where a device stands between the trips of one definition.
+struct Parking {
+  Bytes name;
+  std::optional<GeoPosition> place{};
+  std::optional<OdometerReading> odometer{};
+  // Set if the last trip has ended while `begin` held; cleared when that no longer holds. Values
+  // that are merely left over begin no trip meanwhile.
+  bool was_cut = false;
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(name, place, odometer, was_cut);
+  }
+};
+
+struct TripState : TripRow {
+  std::vector<Parking> parked;
+
+  bool empty() const { return TripRow::empty() && parked.empty(); }
+  template <class Archive>
+  void fields(Archive& a) {
+    TripRow::fields(a);
+    for (OpenTrip& each : open)
+      a(each.measured, each.heard_at, each.odometer, each.odometer_mm, each.tags);
+    a(parked);
   }
 };
 

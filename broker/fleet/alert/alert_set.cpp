@@ -6,7 +6,9 @@
 
 #include "broker/fleet/device/device_pattern.hpp"
 #include "broker/fleet/device/state_expression.hpp"
+#include "broker/text/take_until.hpp"
 #include "storage/base/archive.hpp"
+#include "storage/base/options.hpp"
 
 namespace naru::broker {
 namespace {
@@ -26,6 +28,12 @@ bool can_be_boolean(const Expression::Node& node) {
   if (node.op == constant) return node.value.kind == Value::Kind::boolean;
   constexpr std::array others{client_id, minus, plus, less, times, over, rest};
   return std::ranges::count(others, node.op) == 0;
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): bounded by expression_nodes_max.
+void add_field_places(const Expression::Node& node, std::vector<std::size_t>& places) {
+  if (node.op == Expression::Op::field) places.push_back(node.place);
+  for (const Expression::Node& each : node.operands) add_field_places(each, places);
 }
 
 }  // namespace
@@ -69,25 +77,49 @@ Result<void> AlertSet::add(const AlertDefinition& alert) {
   added = {.name = alert.name,
            .match = alert.match,
            .for_ms = alert.for_ms,
-           .silent_ms = alert.silent_ms};
+           .silent_ms = alert.silent_ms,
+           .each_feature = alert.each_feature};
   has_silence_ = has_silence_ || alert.silent_ms != 0;
-  Result<void> parsed =
-      parse(added, {"when", alert.when}, {"clear", alert.clear}, {"signal", alert.signal});
+  Result<void> parsed = parse(added, alert.tags, {"when", alert.when}, {"clear", alert.clear},
+                              {"signal", alert.signal});
   if (added.value && added.value->root().op != Expression::Op::field)
     return invalid_definition("signal must be the name of one field, such as gps.lat");
+  if (parsed && alert.each_feature && (!added.reads_position || alert.silent_ms != 0))
+    return invalid_definition("each_feature needs a when with in_zone(), and no silent");
   return parsed;
 }
 
 Result<void> AlertSet::add(const TripDefinition& trip) {
   if (trip.begin.empty()) return invalid_definition("it needs begin, such as speed > 5");
   CompiledDefinition& added = trips_.emplace_back();
-  added = {.name = trip.name, .match = trip.match, .for_ms = trip.for_ms};
+  added = {.name = trip.name, .match = trip.match, .for_ms = trip.for_ms, .is_trip = true};
   reads_position_ = true;
   const BytesView speed = trip.speed.empty() ? BytesView{"speed"} : trip.speed;
-  return parse(added, {"begin", trip.begin}, {"end", trip.end}, {"speed", speed});
+  Result<void> parsed = parse(added, trip.tags, {"begin", trip.begin}, {"end", trip.end},
+                              {"speed", speed}, {"odometer", trip.odometer});
+  // After the id is made, so that the open trips of earlier releases keep theirs.
+  added.silent_ms = trip.silent_ms == 0 ? 0 : std::max(trip.silent_ms, trip.for_ms);
+  return parsed;
 }
 
-Result<void> AlertSet::parse(CompiledDefinition& definition, Source on, Source off, Source value) {
+Result<void> AlertSet::parse_tags(CompiledDefinition& definition, BytesView keys) {
+  constexpr std::size_t carried_tags_max = 8, key_bytes_max = 64;
+  while (!keys.empty()) {
+    const BytesView key = trim(take_until(keys, ','));
+    if (key.empty() || key.size() > key_bytes_max || key.find_first_of("='\"") != BytesView::npos ||
+        std::ranges::count(definition.carried_tags, key) != 0 ||
+        definition.carried_tags.size() == carried_tags_max)
+      return invalid_definition("tags must be up to 8 different keys, such as rental, plate");
+    definition.carried_tags.emplace_back(key);
+    tag_keys_.emplace_back(key);
+    reads_tags_ = true;
+  }
+  return {};
+}
+
+Result<void> AlertSet::parse(CompiledDefinition& definition, BytesView tags, Source on, Source off,
+                             Source value, Source odometer) {
+  if (Result<void> parsed = parse_tags(definition, tags); !parsed) return parsed;
   if (!definition.match.empty() && !is_device_pattern(definition.match))
     return invalid_definition(
         "match must be a device pattern such as van-*, of at most 256 bytes and without /, + or #");
@@ -96,19 +128,28 @@ Result<void> AlertSet::parse(CompiledDefinition& definition, Source on, Source o
   Bytes encoded;
   Encoder{encoded}(definition.name, definition.match, definition.for_ms, definition.silent_ms);
   FieldList fields;
-  for (const auto& [source, target] :
-       {std::pair{on, &definition.on}, {off, &definition.off}, {value, &definition.value}}) {
+  for (const auto& [source, target] : {std::pair{on, &definition.on},
+                                       {off, &definition.off},
+                                       {value, &definition.value},
+                                       {odometer, &definition.odometer}}) {
     if (source.text.empty()) continue;
     Encoder{encoded}(source.key, source.text);
     Result<Expression> parsed = parse_state_expression(source.text, fields);
     if (!parsed) return invalid_definition(Bytes{source.key} + ": " + parsed.error().text);
-    if (target != &definition.value && !can_be_boolean(parsed->root()))
+    const bool is_condition = target == &definition.on || target == &definition.off;
+    if (is_condition) definition.condition_inputs = fields.paths().size();
+    if (is_condition && !can_be_boolean(parsed->root()))
       return invalid_definition(Bytes{source.key} + " must be a condition, such as speed > 5");
     *target = std::move(*parsed);
   }
+  if (definition.is_trip && !tags.empty()) Encoder{encoded}(definition.carried_tags);
   definition.id = definition_id(encoded);
+  definition.reads_tags = fields.reads_tags();
   definition.reads_position = fields.reads_position();
   for (const JsonPath& path : fields.paths()) definition.inputs.push_back(add_input(path));
+  if (definition.value) add_field_places(definition.value->root(), definition.value_inputs);
+  for (std::size_t& place : definition.value_inputs) place = definition.inputs[place];
+  tag_keys_.insert(tag_keys_.end(), fields.tags().begin(), fields.tags().end());
   reads_position_ = reads_position_ || fields.reads_position();
   reads_tags_ = reads_tags_ || fields.reads_tags();
   return {};
@@ -128,6 +169,14 @@ std::size_t AlertSet::add_input(const JsonPath& path) {
     }
   }
   return inputs_.size() - 1;
+}
+
+bool AlertSet::is_input(const CompiledDefinition& definition, BytesView path) const {
+  if (definition.reads_position && position_field(path) != PositionField::none) return true;
+  return std::ranges::any_of(definition.inputs, [&](std::size_t input) {
+    const BytesView own = inputs_[input].leaf_path;
+    return path.starts_with(own) || own.starts_with(path);
+  });
 }
 
 const CompiledDefinition* AlertSet::find(std::uint64_t id) const {

@@ -16,14 +16,20 @@ namespace naru::broker {
 
 struct CompiledDefinition {
   Bytes name, match;
-  std::uint64_t id = 0;               // A hash of the whole definition. It is stored in rows.
+  std::uint64_t id = 0;               // A hash of what the rows depend on. They store it.
   std::optional<Expression> on{};     // `when` or `begin`.
   std::optional<Expression> off{};    // `clear` or `end`.
   std::optional<Expression> value{};  // `signal` or `speed`.
+  std::optional<Expression> odometer{};
   std::uint64_t for_ms = 0, silent_ms = 0;
   std::vector<std::size_t> inputs{};  // For each field of the expressions, its AlertSet::Input.
-  bool reads_position = false;
+  std::size_t condition_inputs = 0;   // So many of them, at the front, are read by `on` or `off`.
+  std::vector<std::size_t> value_inputs{};  // The AlertSet::Input of each field of `value`.
+  std::vector<Bytes> carried_tags{};
+  bool is_trip = false, each_feature = false;
+  bool reads_position = false, reads_tags = false;  // In its expressions.
 
+  bool is_silence_alert() const { return !is_trip && silent_ms != 0; }
   bool applies_to(BytesView device) const;
 };
 
@@ -50,8 +56,13 @@ class AlertSet {
   const std::vector<Bytes>& unloaded() const { return unloaded_; }
   const std::vector<Input>& inputs() const { return inputs_; }
   bool reads_position() const { return reads_position_; }
-  bool reads_tags() const { return reads_tags_; }
+  bool reads_tags() const { return reads_tags_; }  // Also to carry them.
+  // The keys that are carried, or that an expression names as a constant.
+  const std::vector<Bytes>& tag_keys() const { return tag_keys_; }
   bool has_silence() const { return has_silence_; }
+  bool empty() const { return alerts_.empty() && trips_.empty(); }
+  // Returns true if a change at this path, given as in StateLeaf, changes an input.
+  bool is_input(const CompiledDefinition& definition, BytesView path) const;
 
  private:
   struct Source {
@@ -60,12 +71,14 @@ class AlertSet {
 
   Result<void> add(const AlertDefinition& alert);
   Result<void> add(const TripDefinition& trip);
-  Result<void> parse(CompiledDefinition& definition, Source on, Source off, Source value);
+  Result<void> parse(CompiledDefinition& definition, BytesView tags, Source on, Source off,
+                     Source value, Source odometer = {});
+  Result<void> parse_tags(CompiledDefinition& definition, BytesView keys);
   std::size_t add_input(const JsonPath& path);
 
   std::vector<CompiledDefinition> alerts_, trips_;
   std::vector<Input> inputs_;
-  std::vector<Bytes> unloaded_;
+  std::vector<Bytes> unloaded_, tag_keys_;
   bool reads_position_ = false, reads_tags_ = false, has_silence_ = false;
 };
 

@@ -11,7 +11,7 @@
 #include <map>
 #include <set>
 
-#include "broker/fleet/alert/watch_step.hpp"
+#include "broker/fleet/alert/backlog_step.hpp"
 #include "broker/fleet/device/report.hpp"
 
 namespace naru::broker {
@@ -29,6 +29,8 @@ class AlertTrial {
   void finish(WallMillis until);
   // The events of each device are in order.
   const std::vector<AlertEvent>& events() const { return events_; }
+  // Returns null for an unknown device.
+  const TimelineRow* timeline(BytesView device) const;
   // The places in AlertSet::inputs() of the fields that any device has had.
   const std::set<std::size_t>& found_inputs() const { return found_inputs_; }
 
@@ -36,15 +38,17 @@ class AlertTrial {
   struct Device {
     DeviceState state;
     DeviceWatch watch;
+    Backlog backlog;
     Bytes tags_row;
   };
 
-  WatchStep step(BytesView id, Device& device, WallMillis now);
+  WatchContext context_of(BytesView id, const Device& device, WallMillis now) const;
+  void read(const Device& device, WallMillis now);
   void run_timers(BytesView id, Device& device, WallMillis until);
 
   std::shared_ptr<const AlertSet> set_;
   std::shared_ptr<const ZoneSet> zones_;
-  std::map<Bytes, Device> devices_;
+  std::map<Bytes, Device, std::less<>> devices_;
   StateReading reading_;
   std::vector<AlertEvent> events_;
   std::set<std::size_t> found_inputs_;

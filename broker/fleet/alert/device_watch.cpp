@@ -18,6 +18,13 @@ bool erase_definition(std::vector<Entry>& entries, std::uint64_t definition) {
 
 }  // namespace
 
+void SampleNote::compare(const ReplacedValues& replaced, std::uint64_t pause_ms) {
+  constexpr std::uint64_t heartbeat_pause_min = 1'000;  // The messages of a backlog come faster.
+  repeats_time = is_device_time && replaced.newest_at == stamp.at;
+  is_heartbeat = repeats_time && replaced.is_any_different && batch_ms == 0 &&
+                 pause_ms >= heartbeat_pause_min && !is_in_doubt && !is_duplicate;
+}
+
 bool DeviceWatch::run_timer(std::uint64_t definition, std::uint64_t duration_ms, UptimeMillis now) {
   const UptimeMillis save_at = now + std::max(timer_save_interval_min, duration_ms / 16);
   const auto timer = std::ranges::find(timers, definition, &WatchTimer::definition);
@@ -52,6 +59,21 @@ UptimeMillis DeviceWatch::next_wake() const {
 void DeviceWatch::cancel(std::uint64_t definition) {
   stop_timer(definition);
   if (erase_definition(alerts.pending, definition)) has_changed_alerts = true;
+}
+
+PendingCondition* DeviceWatch::find_pending(std::uint64_t definition) {
+  const auto found = std::ranges::find(alerts.pending, definition, &PendingCondition::definition);
+  return found != alerts.pending.end() ? &*found : nullptr;
+}
+
+OpenTrip* DeviceWatch::find_trip(BytesView name) {
+  const auto found = std::ranges::find(trips.open, name, &OpenTrip::name);
+  return found != trips.open.end() ? &*found : nullptr;
+}
+
+Parking& DeviceWatch::parking(BytesView name) {
+  const auto found = std::ranges::find(trips.parked, name, &Parking::name);
+  return found != trips.parked.end() ? *found : trips.parked.emplace_back(Parking{Bytes{name}});
 }
 
 void DeviceWatch::add_event(AlertEvent event) {

@@ -25,14 +25,38 @@ struct AlertEvent {
   WallMillis at = 0;
   Bytes json;
   MeasurementTimes measured{};  // Of the values and positions in `json`.
+  WallMillis started_at = 0;    // Of a trip.
+  bool is_late = false;         // Set if it comes from samples that arrived after newer ones.
+
+  // A Gap stores an event until the one that reverses it is known.
+  template <class Archive>
+  void fields(Archive& a) {
+    a(name, device, kind, at, json, measured, is_late);
+  }
 };
 
 // Describes a sample that was just merged into the reported state.
 struct SampleNote {
+  enum class Kind : std::uint8_t {
+    report,
+    will,     // Ends no silence.
+    request,  // Of a backend. Ends no silence either.
+    tags,     // Only the device's tags have changed.
+    ignored,  // Late, or of an erased time. It shows only that the device is not silent.
+  };
+
   SampleStamp stamp;
-  bool is_will = false;       // A will ends no silence.
-  bool is_in_doubt = false;   // Set if a node has sent the message again.
-  bool is_duplicate = false;  // Set if its PUBLISH had the DUP flag.
+  Kind kind = Kind::report;
+  bool is_in_doubt = false;     // Set if a node has sent the message again.
+  bool is_duplicate = false;    // Set if its PUBLISH had the DUP flag.
+  bool is_device_time = false;  // Set if its time comes from the device's clock.
+  bool repeats_time = false;    // Set if it replaces values of its own time.
+  // Set if it does so with news, and some time after them. It is dated at its arrival then.
+  bool is_heartbeat = false;
+  std::uint64_t batch_ms = 0;  // From the first to the last sample of its message.
+
+  // Sets `repeats_time` and `is_heartbeat`. The state was last written `pause_ms` ago.
+  void compare(const ReplacedValues& replaced, std::uint64_t pause_ms);
 };
 
 struct WatchTimer {
@@ -42,10 +66,11 @@ struct WatchTimer {
 };
 
 struct DeviceWatch {
-  AlertRow alerts;
-  TripRow trips;
-  std::vector<WatchTimer> timers;
-  std::vector<AlertEvent> events;
+  AlertState alerts;
+  TripState trips;
+  std::vector<WatchTimer> timers{};
+  UptimeMillis batch_due = 0;  // No `for` ends by its timer before the next batch is overdue.
+  std::vector<AlertEvent> events{};
   std::size_t event_bytes = 0;
   // Each is set when its row has to be written.
   bool has_changed_alerts = false, has_changed_trips = false;
@@ -56,6 +81,12 @@ struct DeviceWatch {
   UptimeMillis next_wake() const;
   // Removes the definition's pending condition and its timer.
   void cancel(std::uint64_t definition);
+
+  // Each returns null if there is none.
+  PendingCondition* find_pending(std::uint64_t definition);
+  OpenTrip* find_trip(BytesView name);
+  // Adds one if there is none.
+  Parking& parking(BytesView name);
 
   void add_event(AlertEvent event);
   void note_change(std::uint64_t definition, const SampleStamp& sample);

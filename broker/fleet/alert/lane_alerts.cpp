@@ -1,13 +1,14 @@
 // broker/fleet/alert/lane_alerts.cpp
 #include "broker/fleet/alert/lane_alerts.hpp"
 
+#include "broker/fleet/alert/alert_step.hpp"
+#include "broker/fleet/alert/open_trip.hpp"
 #include "broker/fleet/alert/watch_step.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/leader/device_event.hpp"
 #include "broker/session/leader/lane_outboxes.hpp"
 #include "broker/session/leader/lane_streams.hpp"
 #include "broker/session/topics/device_topics.hpp"
-#include "storage/tables/schema.hpp"
 
 namespace naru::broker {
 namespace {
@@ -15,22 +16,6 @@ namespace {
 // A longer time between two ticks is a stall, in which no report could be read.
 constexpr StoreMillis alert_tick_gap_max = 500;
 constexpr std::size_t alert_wakes_per_tick = 1'000;
-
-// A row that cannot be decoded counts as empty. The start has logged the error.
-template <class Row>
-Row decode_watch_row(const Bytes* stored) {
-  Row row;
-  if (stored != nullptr && !storage::decode_row(*stored, row)) row = {};
-  return row;
-}
-
-// Visits the times of a watch in the order of its MeasurementRow.
-template <class Visitor>
-void each_measured(DeviceWatch& watch, const Visitor& visit) {
-  for (OpenAlert& each : watch.alerts.open) visit(each.measured);
-  for (PendingCondition& each : watch.alerts.pending) visit(each.measured);
-  for (OpenTrip& each : watch.trips.open) visit(each.measured);
-}
 
 }  // namespace
 
@@ -43,83 +28,135 @@ WatchContext LaneAlerts::context_of(const LaneState& lane, BytesView device) con
   const FleetSettings& settings = context_.settings.fleet;
   const AlertSet& set = definitions();
   ConditionContext conditions{settings.zones.get()};
-  if (set.reads_tags()) conditions.tags_row = rows_.latest(lane, {DeviceRowKind::tags, device});
-  if (set.reads_position())
-    conditions.last_fix_row = rows_.latest(lane, {DeviceRowKind::last_fix, device});
+  const Bytes* tag_history = nullptr;
+  if (set.reads_tags()) {
+    conditions.tags_row = rows_.latest(lane, {DeviceRowKind::tags, device});
+    tag_history = rows_.latest(lane, {DeviceRowKind::tag_history, device});
+  }
   const StoreMillis since_tick = std::min(context_.store_now - ticked_at_, alert_tick_gap_max);
   return {set,
           device,
           conditions,
           context_.wall,
           uptime_ + since_tick,
-          settings.are_definitions_confirmed};
+          settings.are_definitions_confirmed,
+          stores_details(),
+          tag_history};
 }
 
-DeviceWatch LaneAlerts::load(const LaneState& lane, BytesView device) const {
-  DeviceWatch watch;
-  watch.alerts = decode_watch_row<AlertRow>(rows_.latest(lane, {DeviceRowKind::alerts, device}));
-  watch.trips = decode_watch_row<TripRow>(rows_.latest(lane, {DeviceRowKind::trips, device}));
-  const std::size_t entries =
-      watch.alerts.open.size() + watch.alerts.pending.size() + watch.trips.open.size();
-  auto times = decode_watch_row<MeasurementRow>(
-      entries == 0 ? nullptr : rows_.latest(lane, {DeviceRowKind::measurement_times, device}));
-  if (times.entries.size() == entries) {
-    auto next = times.entries.begin();
-    each_measured(watch, [&](MeasurementTimes& each) { each = std::move(*next++); });
+DeviceState LaneAlerts::load_state(const LaneState& lane, BytesView device) const {
+  Result<DeviceState> state = decode_state(rows_.latest(lane, {DeviceRowKind::state, device}));
+  if (!state) return {};
+  state->fixes = latest_fixes(rows_, lane, device);
+  return std::move(*state);
+}
+
+WatchDraft LaneAlerts::load(LaneState& lane, BytesView device) const {
+  WatchDraft draft{rows_of(lane, device).load_watch()};
+  const TextMap<Device>& devices = lanes_[lane.lane()].devices;
+  if (const auto known = devices.find(device); known != devices.end()) {
+    draft.watch.timers = known->second.timers;
+    draft.watch.batch_due = known->second.batch_due;
   }
+  return draft;
+}
+
+Backlog& LaneAlerts::load_backlog(LaneState& lane, BytesView device, WatchDraft& draft) const {
+  if (draft.backlog) return *draft.backlog;
+  Backlog& backlog = draft.backlog.emplace(rows_of(lane, device).load_backlog());
   const TextMap<Device>& devices = lanes_[lane.lane()].devices;
   if (const auto known = devices.find(device); known != devices.end())
-    watch.timers = known->second.timers;
-  return watch;
+    backlog.due = known->second.backlog_due;
+  return backlog;
+}
+
+std::vector<LateSample> LaneAlerts::drop_backlog(LaneState& lane, BytesView device,
+                                                 WatchDraft& draft, UnitDraft& unit) const {
+  Backlog& backlog = load_backlog(lane, device, draft);
+  backlog.row = {};
+  backlog.due = never_wakes;
+  backlog.has_changed_timeline = backlog.has_changed_gaps = true;
+  return rows_of(lane, device).take_waiting(backlog, unit);
+}
+
+bool LaneAlerts::is_ordinary(LaneState& lane, BytesView device, const SampleNote& sample,
+                             const ReplacedValues& replaced) const {
+  if (!sample.is_device_time || !stores_details()) return true;
+  const TimelineRow timeline = rows_of(lane, device).load_timeline();
+  return is_usual_sample(timeline, replaced, sample.stamp.at);
+}
+
+void LaneAlerts::prepare(LaneState& lane, BytesView device, const DeviceState& state,
+                         const StateLeaves& values, SampleNote& sample, WatchDraft& draft) {
+  if (!sample.is_device_time || values.empty()) return;
+  const ReplacedValues replaced = state.reported.replaced_by(values);
+  sample.compare(replaced, context_.wall - std::min(context_.wall, state.updated_at));
+  if (!stores_details()) return;
+  BacklogStep{context_of(lane, device), reading_, draft.watch, load_backlog(lane, device, draft)}
+      .before_merge(state, values, replaced, sample);
 }
 
 void LaneAlerts::observe(const LaneState& lane, BytesView device, const DeviceState& state,
-                         const SampleNote& sample, DeviceWatch& watch) {
-  WatchContext context = context_of(lane, device);
-  Bytes unwritten_fix;
-  const Bytes*& last_fix = context.conditions.last_fix_row;
-  if (context.set.reads_position()) last_fix = state.last_fix_row(last_fix, unwritten_fix);
-  reading_.read(context.set, state.reported.leaves(), last_fix);
-  WatchStep{context, reading_, watch}.on_sample(sample);
+                         const SampleNote& sample, WatchDraft& draft) {
+  const WatchContext context = context_of(lane, device);
+  reading_.read(context.set, state.reported, state.fixes, sample.stamp.at);
+  WatchStep{context, reading_, draft.watch}.on_sample(sample);
 }
 
 void LaneAlerts::on_logged_report(LaneState& lane, BytesView device, const SampleNote& sample,
                                   UnitDraft& unit) {
   const WatchContext context = context_of(lane, device);
   reading_.read(context.set, *rows_.latest(lane, {DeviceRowKind::state, device}),
-                context.conditions.last_fix_row, sample.stamp.at,
-                remember(lane.lane(), device).fix);
-  DeviceWatch watch = load(lane, device);
-  WatchStep{context, reading_, watch}.on_sample(sample);
-  store(lane, device, std::move(watch), unit);
+                context.set.reads_position() ? latest_fixes(rows_, lane, device) : FixFilter{},
+                sample.stamp.at, remember(lane.lane(), device).fix);
+  WatchDraft draft = load(lane, device);
+  WatchStep{context, reading_, draft.watch}.on_sample(sample);
+  store(lane, device, std::move(draft), unit);
 }
 
-void LaneAlerts::store(LaneState& lane, BytesView device, DeviceWatch watch, UnitDraft& unit) {
-  const auto put = [&](DeviceRowKind kind, const auto& row) {
-    if (row.empty() && rows_.latest(lane, {kind, device}) == nullptr) return;
-    rows_.put(lane, {kind, device}, row.empty() ? Bytes{} : storage::encode_row(row), unit);
-  };
-  if (watch.has_changed_alerts) put(DeviceRowKind::alerts, watch.alerts);
-  if (watch.has_changed_trips) put(DeviceRowKind::trips, watch.trips);
-  if ((watch.has_changed_alerts || watch.has_changed_trips) &&
-      context_.settings.cluster.supports(Feature::measurement_times)) {
-    MeasurementRow times;
-    each_measured(watch, [&](const MeasurementTimes& each) { times.entries.push_back(each); });
-    const DeviceRowName name{DeviceRowKind::measurement_times, device};
-    const Bytes* const stored = rows_.latest(lane, name);
-    Bytes value = times.entries.empty() ? Bytes{} : storage::encode_row(times);
-    if (stored != nullptr ? *stored != value : !value.empty())
-      rows_.put(lane, name, std::move(value), unit);
+void LaneAlerts::on_tags_changed(LaneState& lane, BytesView device, const DeviceTags& before,
+                                 UnitDraft& unit) {
+  const AlertSet& set = definitions();
+  if (!is_enabled() || !set.reads_tags()) return;
+  const DeviceState state = load_state(lane, device);
+  if (state.reported.leaves().empty()) return;
+  DeviceTags earlier = select_tags(before, set.tag_keys());
+  const DeviceTags tags = decode_tags(rows_.latest(lane, {DeviceRowKind::tags, device}));
+  if (stores_details() && earlier != select_tags(tags, set.tag_keys())) {
+    WatchRows rows = rows_of(lane, device);
+    TagHistory history = rows.load_tag_history();
+    history.add(std::move(earlier), context_.wall);
+    rows.store(history, unit);
   }
-  for (const AlertEvent& event : watch.events) emit(lane, event, event.device, unit);
+  const WallMillis newest = newest_time(state.reported.leaves(), context_.wall + clock_tolerance);
+  WatchDraft draft = load(lane, device);
+  observe(lane, device, state, {{std::max(context_.wall, newest)}, SampleNote::Kind::tags}, draft);
+  store(lane, device, std::move(draft), unit);
+}
+
+void LaneAlerts::store(LaneState& lane, BytesView device, WatchDraft draft, UnitDraft& unit) {
+  WatchRows rows = rows_of(lane, device);
+  if (draft.backlog) {
+    std::vector<LateSample> overflow;
+    const bool is_full = rows.is_full(*draft.backlog);
+    if (is_full) overflow = rows.take_waiting(*draft.backlog, unit);
+    BacklogStep step{context_of(lane, device), reading_, draft.watch, *draft.backlog};
+    step.keep_opened();
+    if (is_full) step.fill(std::move(overflow));
+    rows.store(*draft.backlog, unit);
+  }
+  rows.store(draft.watch, unit);
+  for (const AlertEvent& event : draft.watch.events) emit(lane, event, event.device, unit);
   if (!is_enabled()) return;
   // The first definition can be deleted again before a tick has seen it. The lane needs a scan
   // then.
   auto& scanned_for = lanes_[lane.lane()].scanned_for;
   if (scanned_for != context_.settings.fleet.alerts) scanned_for.reset();
   Device& known = remember(lane.lane(), device);
-  wake_by(lane.lane(), device, known, watch.next_wake());
-  known.timers = std::move(watch.timers);
+  if (draft.backlog) known.backlog_due = draft.backlog->due;
+  wake_by(lane.lane(), device, known, std::min(draft.watch.next_wake(), known.backlog_due));
+  known.timers = std::move(draft.watch.timers);
+  known.batch_due = draft.watch.batch_due;
 }
 
 // The record is appended even if streams take no more messages, because the state has changed.
@@ -134,33 +171,37 @@ void LaneAlerts::emit(LaneState& lane, const AlertEvent& event, BytesView sender
   const Bytes& stream = is_trip ? settings.streams.trips : settings.streams.alerts;
   if (!stream.empty()) streams_.append_event(lane, stream, message, unit);
   unit.make_urgent();
-  if (is_trip || !mqtt::valid_utf8(topic)) return;
+  if (is_trip || event.is_late || !mqtt::valid_utf8(topic)) return;
   if (context_.settings.cluster.can_publish() && !publisher_.is_wanted(topic)) return;
   // Outboxes of this kind keep their order when one has to be retried.
   outboxes_.owe(lane, {storage::OutboxKind::inbound, event.device, 0, 0, true, 0}, message, unit);
 }
 
 void LaneAlerts::on_state_deleted(LaneState& lane, BytesView device, UnitDraft& unit) {
-  DeviceWatch watch = load(lane, device);
-  close_watch(watch, device, context_.wall);
-  store(lane, device, std::move(watch), unit);
+  WatchDraft draft = load(lane, device);
+  close_watch(draft.watch, device, context_.wall);
+  drop_backlog(lane, device, draft, unit);
+  TimelineRow& timeline = load_backlog(lane, device, draft).timeline;
+  timeline = {0, 0, {}, timeline.erased};
+  rows_of(lane, device).store(TagHistory{}, unit);
+  store(lane, device, std::move(draft), unit);
   forget(lane.lane(), device);
 }
 
 // The records have no key and no sender, so the erasure of the device's records spares them.
 void LaneAlerts::on_device_erased(LaneState& lane, BytesView device, UnitDraft& unit) {
-  const DeviceWatch watch = load(lane, device);
+  const DeviceWatch watch = load(lane, device).watch;
   for (const OpenAlert& alert : watch.alerts.open)
     emit(lane, forced_clear_event(alert, device, context_.wall, "device_erased"), {}, unit);
 }
 
 void LaneAlerts::on_row_settled(LaneState& lane, DeviceRowName name, bool has_failed) {
   const bool is_state = name.kind == DeviceRowKind::state && is_enabled();
-  if (has_failed &&
-      (is_state || name.kind == DeviceRowKind::alerts || name.kind == DeviceRowKind::trips)) {
-    Device& known = remember(lane.lane(), name.id);
+  if (has_failed && follows_reports(name.kind) && (is_state || name.kind != DeviceRowKind::state)) {
+    Device& known = remember(lane.lane(), name.device());
     known.fix = {};
-    wake_by(lane.lane(), name.id, known, uptime_ + retry_after);
+    known.backlog_due = never_wakes;
+    wake_by(lane.lane(), name.device(), known, uptime_ + retry_after);
   } else if (is_state && rows_.latest(lane, name) == nullptr) {
     forget(lane.lane(), name.id);
   }
@@ -189,33 +230,53 @@ void LaneAlerts::wake_by(LaneId lane, BytesView id, Device& device, UptimeMillis
 
 void LaneAlerts::wake_all(const LaneState& lane) {
   const DeviceTable& table = lane.devices();
-  const bool has_silence = definitions().has_silence();
-  if (has_silence || table.count(DeviceRowKind::alerts) + table.count(DeviceRowKind::trips) != 0) {
+  if (definitions().has_silence()) {
     for (const auto& [id, device] : table.devices()) {
-      if (device.other_rows != 0 || (has_silence && !device.state.empty()))
-        remember(lane.lane(), id);
+      if (!device.state.empty()) remember(lane.lane(), id);
     }
+  }
+  using enum DeviceRowKind;
+  for (const DeviceRowKind kind : {alerts, trips, alert_state, trip_state, gaps, tag_history}) {
+    for (const auto& [id, row] : table.rows_of(kind)) remember(lane.lane(), id);
   }
   // These include the devices whose first rows are not committed yet.
   for (auto& [id, device] : lanes_[lane.lane()].devices) wake_by(lane.lane(), id, device, uptime_);
 }
 
-void LaneAlerts::wake(LaneState& lane, BytesView device) {
+std::size_t LaneAlerts::wake(LaneState& lane, BytesView device) {
   remember(lane.lane(), device).wake = never_wakes;
-  const Result<DeviceState> stored =
-      decode_state(rows_.latest(lane, {DeviceRowKind::state, device}));
-  const StateLeaves none;
-  const StateLeaves& reported = stored ? stored->reported.leaves() : none;
-  DeviceWatch watch = load(lane, device);
-  if (reported.empty() && watch.alerts.empty() && watch.trips.empty())
-    return forget(lane.lane(), device);
-  const WatchContext context = context_of(lane, device);
-  reading_.read(context.set, reported, context.conditions.last_fix_row);
-  WatchStep{context, reading_, watch}.on_time();
-  if (!is_enabled()) forget(lane.lane(), device);
+  const DeviceState state = load_state(lane, device);
+  WatchDraft draft = load(lane, device);
+  Backlog& backlog = load_backlog(lane, device, draft);
   UnitDraft unit{context_.units};
-  store(lane, device, std::move(watch), unit);
+  std::vector<LateSample> waiting;
+  const bool is_due = backlog.due <= uptime_;
+  if (!is_enabled()) {
+    if (!backlog.row.empty()) drop_backlog(lane, device, draft, unit);
+    rows_of(lane, device).store(TagHistory{}, unit);
+  } else if (is_due) {
+    waiting = rows_of(lane, device).take_waiting(backlog, unit);
+  }
+  const std::size_t cost = 1 + waiting.size();
+  const WatchContext context = context_of(lane, device);
+  // The late samples come first, because they can move the stop that a timer is about to end.
+  BacklogStep step{context, reading_, draft.watch, backlog};
+  if (is_due && is_enabled()) {
+    step.fill(std::move(waiting));
+  } else {
+    step.resume();
+  }
+  const bool has_nothing =
+      state.reported.leaves().empty() && draft.watch.alerts.empty() && draft.watch.trips.empty();
+  if (!has_nothing) {
+    reading_.read(context.set, state.reported, state.fixes, context_.wall);
+    WatchStep{context, reading_, draft.watch}.on_time();
+  }
+  const bool is_needed = is_enabled() && (!has_nothing || backlog.due != never_wakes);
+  store(lane, device, std::move(draft), unit);
+  if (!is_needed) forget(lane.lane(), device);
   unit.submit(false);
+  return cost;
 }
 
 void LaneAlerts::tick() {
@@ -237,26 +298,22 @@ void LaneAlerts::tick() {
       lane.scanned_for = settings.fleet.alerts;
       wake_all(context_.led(id));
     }
-    for (; woken < alert_wakes_per_tick && !lane.wakes.empty() &&
-           lane.wakes.begin()->first <= uptime_;
-         ++woken) {
+    while (woken < alert_wakes_per_tick && !lane.wakes.empty() &&
+           lane.wakes.begin()->first <= uptime_) {
       const auto taken = lane.wakes.extract(lane.wakes.begin());
-      wake(context_.led(id), taken.value().second);
+      woken += wake(context_.led(id), taken.value().second);
     }
   }
 }
 
 // ---- the API -----------------------------------------------------------------------------------
 
-std::vector<OpenAlert> LaneAlerts::open_alerts(const LaneState& lane, BytesView device) {
-  return decode_watch_row<AlertRow>(lane.devices().find({DeviceRowKind::alerts, device})).open;
-}
-
 bool LaneAlerts::acknowledge(BytesView device, BytesView alert, BytesView by,
                              std::uint64_t request) {
   context_.notify(&DeviceEvents::flush);
   LaneState& lane = context_.led(cluster::lane_of(device));
-  DeviceWatch watch = load(lane, device);
+  WatchDraft draft = load(lane, device);
+  DeviceWatch& watch = draft.watch;
   const auto open = std::ranges::find(watch.alerts.open, alert, &OpenAlert::name);
   const bool is_open = open != watch.alerts.open.end();
   if (!is_open || !context_.room.sessions) {
@@ -269,16 +326,55 @@ bool LaneAlerts::acknowledge(BytesView device, BytesView alert, BytesView by,
   }
   watch.has_changed_alerts = true;  // Also for a repeat: the first write may still fail.
   UnitDraft unit{context_.units};
-  store(lane, device, std::move(watch), unit);
+  store(lane, device, std::move(draft), unit);
   unit.request(request);
   unit.submit(true);
   return true;
 }
 
+Bytes LaneAlerts::end_trip(BytesView device, BytesView trip, std::uint64_t request) {
+  context_.notify(&DeviceEvents::flush);
+  LaneState& lane = context_.led(cluster::lane_of(device));
+  if (!context_.room.sessions) {
+    context_.output.answered.push_back({request, true});
+    return {};
+  }
+  WatchDraft draft = load(lane, device);
+  UnitDraft unit{context_.units};
+  // The samples that have arrived belong to the trip.
+  if (Backlog& backlog = load_backlog(lane, device, draft); backlog.timeline.waiting_rows != 0) {
+    std::vector<LateSample> waiting = rows_of(lane, device).take_waiting(backlog, unit);
+    BacklogStep{context_of(lane, device), reading_, draft.watch, backlog}.fill(std::move(waiting));
+  }
+  Bytes record;
+  if (draft.watch.find_trip(trip) != nullptr) {
+    broker::end_trip(draft.watch, trip, device, TripEnd::requested, false);
+    record = draft.watch.events.back().json;
+  }
+  store(lane, device, std::move(draft), unit);
+  if (unit.empty()) {
+    context_.output.answered.push_back({request, false});
+    return record;
+  }
+  unit.request(request);
+  unit.submit(true);
+  return record;
+}
+
 LaneAlerts::Erased LaneAlerts::erase_between(LaneState& lane, BytesView device, WallMillis from,
                                              WallMillis to, UnitDraft& unit) {
-  DeviceWatch watch = load(lane, device);
-  if (watch.alerts.empty() && watch.trips.empty()) return {};
+  WatchDraft draft = load(lane, device);
+  DeviceWatch& watch = draft.watch;
+  if (stores_details() && rows_.latest(lane, {DeviceRowKind::state, device}) != nullptr) {
+    const std::vector<LateSample> dropped = drop_backlog(lane, device, draft, unit);
+    TimelineRow& timeline = load_backlog(lane, device, draft).timeline;
+    for (const LateSample& each : dropped) {
+      if (each.at < from || each.at > to) timeline.left_out.add(each.at);
+    }
+    if (from <= context_.wall) timeline.erased.add({from, std::min(to, context_.wall)});
+  }
+  watch.alerts.visits.clear();
+  for (Parking& each : watch.trips.parked) each = {each.name, {}, {}, each.was_cut};
   const auto overlaps = [&](const OpenTrip& trip) {
     return trip.started_at <= to && from <= context_.wall;
   };
@@ -293,7 +389,7 @@ LaneAlerts::Erased LaneAlerts::erase_between(LaneState& lane, BytesView device, 
     trip.measured = {};
     ++erased.trips;
   }
-  // Below Feature::measurement_times, the values count as measured from `since` to `until`.
+  // Below Feature::watch_details, the values count as measured from `since` to `until`.
   const auto erase_values = [&](auto& entry, WallMillis since, WallMillis until) {
     const bool is_covered =
         entry.measured.empty() ? until >= from && since <= to : entry.measured.overlaps(from, to);
@@ -311,7 +407,7 @@ LaneAlerts::Erased LaneAlerts::erase_between(LaneState& lane, BytesView device, 
   }
   for (PendingCondition& each : watch.alerts.pending) erase_values(each, each.since, each.since);
   watch.has_changed_alerts = watch.has_changed_trips = true;
-  store(lane, device, std::move(watch), unit);
+  store(lane, device, std::move(draft), unit);
   return erased;
 }
 

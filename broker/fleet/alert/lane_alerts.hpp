@@ -11,17 +11,19 @@
 
 #include <set>
 
-#include "broker/fleet/alert/device_watch.hpp"
-#include "broker/fleet/alert/state_reading.hpp"
-#include "broker/fleet/device/device_state.hpp"
-#include "broker/session/leader/device_rows.hpp"
+#include "broker/fleet/alert/watch_rows.hpp"
 
 namespace naru::broker {
 
 class LaneOutboxes;
 class LaneStreams;
 class Publisher;
-struct WatchContext;
+
+// A device's alerts and trips between their loading and their storing.
+struct WatchDraft {
+  DeviceWatch watch;
+  std::optional<Backlog> backlog{};  // Loaded when a sample needs it.
+};
 
 class LaneAlerts {
  public:
@@ -37,14 +39,23 @@ class LaneAlerts {
     return context_.settings.fleet.alerts && context_.settings.cluster.supports(Feature::alerts);
   }
 
-  // A change of a decoded state loads the watch, observes each sample, and stores the watch.
-  DeviceWatch load(const LaneState& lane, BytesView device) const;
+  // A change of a decoded state loads the watch, observes each sample, and stores the watch. A
+  // sample of telemetry is also prepared before it is merged, which completes its note.
+  WatchDraft load(LaneState& lane, BytesView device) const;
+  void prepare(LaneState& lane, BytesView device, const DeviceState& state,
+               const StateLeaves& values, SampleNote& sample, WatchDraft& draft);
   void observe(const LaneState& lane, BytesView device, const DeviceState& state,
-               const SampleNote& sample, DeviceWatch& watch);
-  void store(LaneState& lane, BytesView device, DeviceWatch watch, UnitDraft& unit);
-  // Does all three for an ordinary report. REQUIRES: DeviceRows::latest() has its change.
+               const SampleNote& sample, WatchDraft& draft);
+  void store(LaneState& lane, BytesView device, WatchDraft draft, UnitDraft& unit);
+  // Returns false if a report that replaces these values must be prepared.
+  bool is_ordinary(LaneState& lane, BytesView device, const SampleNote& sample,
+                   const ReplacedValues& replaced) const;
+  // Does it all for an ordinary report. REQUIRES: DeviceRows::latest() has its change.
   void on_logged_report(LaneState& lane, BytesView device, const SampleNote& sample,
                         UnitDraft& unit);
+  // REQUIRES: DeviceRows::latest() has the new tags.
+  void on_tags_changed(LaneState& lane, BytesView device, const DeviceTags& before,
+                       UnitDraft& unit);
   void on_state_deleted(LaneState& lane, BytesView device, UnitDraft& unit);
   // Clears the open alerts. The caller deletes the rows in the same unit.
   void on_device_erased(LaneState& lane, BytesView device, UnitDraft& unit);
@@ -53,22 +64,24 @@ class LaneAlerts {
   // Call every 50 ms. REQUIRES: no loaded watch is waiting to be stored.
   void tick();
 
-  // Returns the committed ones, sorted by name.
-  static std::vector<OpenAlert> open_alerts(const LaneState& lane, BytesView device);
   // Returns false if the alert is not open. Always completes `request`. The first acknowledgement
   // is kept. REQUIRES: this shard leads the device's lane.
   bool acknowledge(BytesView device, BytesView alert, BytesView by, std::uint64_t request);
+  // Returns the trip's record, or an empty string if it is not open. The same conditions hold.
+  Bytes end_trip(BytesView device, BytesView trip, std::uint64_t request);
   struct Erased {
     std::size_t alerts = 0, trips = 0;
   };
   // Drops the trips in progress that overlap these times, and the values and positions that were
-  // measured between them. Counts the open alerts and trips that it has changed.
+  // measured between them. Later samples of these times give no trips or events. Counts the open
+  // alerts and trips that it has changed.
   Erased erase_between(LaneState& lane, BytesView device, WallMillis from, WallMillis to,
                        UnitDraft& unit);
 
  private:
   struct Device {
     std::vector<WatchTimer> timers;
+    UptimeMillis batch_due = 0, backlog_due = never_wakes;
     // Its entry in Lane::wakes. A report that only postpones a timer leaves it as it is.
     UptimeMillis wake = never_wakes;
     FixHint fix;
@@ -81,12 +94,23 @@ class LaneAlerts {
   };
 
   const AlertSet& definitions() const;
+  bool stores_details() const { return context_.settings.cluster.supports(Feature::watch_details); }
+  WatchRows rows_of(LaneState& lane, BytesView device) const {
+    return {rows_, lane, device, stores_details()};
+  }
+  Backlog& load_backlog(LaneState& lane, BytesView device, WatchDraft& draft) const;
+  // Returns an empty one if the device has none, or if it cannot be decoded.
+  DeviceState load_state(const LaneState& lane, BytesView device) const;
+  // Deletes the gaps and the samples that wait, and returns those.
+  std::vector<LateSample> drop_backlog(LaneState& lane, BytesView device, WatchDraft& draft,
+                                       UnitDraft& unit) const;
   WatchContext context_of(const LaneState& lane, BytesView device) const;
   Device& remember(LaneId lane, BytesView device);
   void forget(LaneId lane, BytesView device);
   void wake_by(LaneId lane, BytesView id, Device& device, UptimeMillis time);
   void wake_all(const LaneState& lane);
-  void wake(LaneState& lane, BytesView device);
+  // Returns its cost, in wakes without late samples.
+  std::size_t wake(LaneState& lane, BytesView device);
   // `sender` becomes the record's key.
   void emit(LaneState& lane, const AlertEvent& event, BytesView sender, UnitDraft& unit);
 

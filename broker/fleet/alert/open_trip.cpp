@@ -1,24 +1,34 @@
 // broker/fleet/alert/open_trip.cpp
 #include "broker/fleet/alert/open_trip.hpp"
 
+#include <array>
 #include <utility>
 
+#include "broker/fleet/device/fix_filter.hpp"
 #include "broker/text/json/json_object_writer.hpp"
 #include "broker/text/json/number_text.hpp"
 
 namespace naru::broker {
 namespace {
 
-// A receiver at rest reports small speeds. This is below walking pace in km/h, mph, knots and m/s.
-constexpr double moving_speed_min = 1;
-// A shorter step counts as drift: if the speed is unknown, and if it says that the car stands.
-constexpr double drift_without_speed_m = 50, drift_at_rest_m = 200;
+// A receiver at rest reports small speeds. Both limits are slow in km/h, mph, knots and m/s.
+constexpr double resting_speed_max = 1, moving_speed_min = 3;
+// A shorter step counts as drift: unless the speed shows movement, and if it says that the car
+// stands.
+constexpr double drift_m = 50, drift_at_rest_m = 200;
+// How far a vehicle can get before the report that begins its trip. From further away it was
+// carried, as on a ferry.
+constexpr double lead_in_m_max = 9'000;
+// The reports of a backlog can arrive together, and be this far apart.
+constexpr std::uint64_t untimed_step_ms = 600'000;
 
-GeoPosition trip_place(GeoPoint point, WallMillis at) {
-  GeoPosition place{{}, {}, at};
-  append_json(place.latitude, Value::of(point.lat));
-  append_json(place.longitude, Value::of(point.lon));
-  return place;
+constexpr auto trip_end_names =
+    std::to_array<BytesView>({"stopped", "silence", "no_fix", "tags_changed", "requested",
+                              "definition_changed", "state_deleted"});
+
+std::uint64_t millis_since(WallMillis earlier, const TripSample& sample) {
+  const std::uint64_t millis = sample.at - std::min(earlier, sample.at);
+  return sample.is_device_time ? millis : std::max(millis, untimed_step_ms);
 }
 
 Bytes trip_place_json(const std::optional<GeoPosition>& place) {
@@ -29,36 +39,19 @@ Bytes trip_place_json(const std::optional<GeoPosition>& place) {
   return json.finish();
 }
 
-bool raise_top_speed(OpenTrip& trip, const Value& speed) {
-  if (!speed.is_number() || !std::isfinite(speed.number())) return false;
-  if (!trip.top_speed.empty() && speed.number() <= nearest_double(trip.top_speed)) return false;
-  trip.top_speed.clear();
-  append_json(trip.top_speed, Value::of(speed.number()));
-  return true;
+// An odometer that has not moved may just not have been reported.
+void write_trip_measures(const OpenTrip& trip, JsonObjectWriter& json) {
+  const bool is_by_odometer = trip.odometer && (trip.odometer_mm != 0 || !trip.last);
+  const bool is_known = is_by_odometer || trip.last;
+  const std::uint64_t mm = is_by_odometer ? trip.odometer_mm : trip.distance_mm;
+  json.raw("distance_m", is_known ? std::to_string((mm + 500) / 1000) : "");
+  json.text("distance_source", is_by_odometer ? "odometer" : is_known ? "positions" : "");
+  json.raw("top_speed", trip.top_speed);
+  if (!trip.tags.empty()) json.raw("tags", trip.tags);
 }
 
-}  // namespace
-
-bool extend_trip(OpenTrip& trip, const TripSample& sample) {
-  const bool has_speed = sample.speed.is_number();
-  const bool is_moving = has_speed && std::abs(sample.speed.number()) >= moving_speed_min;
-  bool is_changed = raise_top_speed(trip, sample.speed);
-  if (is_moving && !std::exchange(trip.has_moved, true)) is_changed = true;
-  if (!sample.position) return is_changed;
-  if (trip.last) {
-    const double step = metres_between({trip.last->lat(), trip.last->lon()}, *sample.position);
-    const bool is_arrival = sample.is_stopping && !has_speed && trip.distance_mm != 0;
-    const bool may_be_drift = step < (has_speed ? drift_at_rest_m : drift_without_speed_m);
-    if (step == 0 || (may_be_drift && !trip.has_moved && !is_arrival)) return is_changed;
-    trip.distance_mm += static_cast<std::uint64_t>(std::llround(step * 1000));
-  }
-  trip.last = trip_place(*sample.position, sample.at);
-  if (!trip.start) trip.start = trip.last;
-  trip.has_moved = is_moving;
-  return true;
-}
-
-AlertEvent trip_event(const OpenTrip& trip, BytesView device, WallMillis ended_at) {
+AlertEvent trip_event(const OpenTrip& trip, BytesView device, WallMillis ended_at, TripEnd reason,
+                      bool is_late) {
   ended_at = std::max(ended_at, trip.started_at);
   JsonObjectWriter json;
   json.text("trip", trip.name);
@@ -67,12 +60,120 @@ AlertEvent trip_event(const OpenTrip& trip, BytesView device, WallMillis ended_a
   json.number("ended_at", ended_at);
   json.raw("start", trip_place_json(trip.start));
   json.raw("end", trip_place_json(trip.last));
-  json.number("distance_m", (trip.distance_mm + 500) / 1000);
-  json.raw("top_speed", trip.top_speed);
+  write_trip_measures(trip, json);
+  json.text("reason", trip_end_names.at(static_cast<std::size_t>(reason)));
+  if (is_late) json.raw("late", "true");
   MeasurementTimes measured = trip.measured;
   measured.add({trip.started_at, ended_at});
-  return {trip.name, Bytes{device}, AlertEvent::Kind::trip,
-          ended_at,  json.finish(), std::move(measured)};
+  return {trip.name,     Bytes{device},       AlertEvent::Kind::trip, ended_at,
+          json.finish(), std::move(measured), trip.started_at,        is_late};
+}
+
+// Returns false if the step is drift.
+bool add_step(OpenTrip& trip, GeoPosition& last, GeoPoint to, const TripSample& sample,
+              bool is_stopping) {
+  const bool has_speed = sample.speed.is_number();
+  const bool is_at_rest = has_speed && std::abs(sample.speed.number()) < resting_speed_max;
+  const double step = metres_between(last.point(), to);
+  const bool is_arrival = is_stopping && !has_speed && trip.distance_mm != 0;
+  const bool may_be_drift = step < (is_at_rest ? drift_at_rest_m : drift_m);
+  if (step == 0 || (may_be_drift && !trip.has_moved && !is_arrival)) return false;
+  const bool is_driven = last.at < trip.started_at
+                             ? step <= lead_in_m_max
+                             : can_fly(last.point(), to, millis_since(last.at, sample));
+  if (is_driven) {
+    trip.distance_mm += static_cast<std::uint64_t>(std::llround(step * 1000));
+  } else if (trip.distance_mm == 0) {
+    trip.start.reset();
+  }
+  return true;
+}
+
+}  // namespace
+
+GeoPosition trip_place(GeoPoint point, WallMillis at) {
+  GeoPosition place{{}, {}, at};
+  append_json(place.latitude, Value::of(point.lat));
+  append_json(place.longitude, Value::of(point.lon));
+  return place;
+}
+
+void raise_top_speed(OpenTrip& trip, BytesView speed) {
+  if (speed.empty()) return;
+  if (trip.top_speed.empty() || nearest_double(speed) > nearest_double(trip.top_speed))
+    trip.top_speed = speed;
+}
+
+bool has_left(const Parking& parking, const TripSample& sample) {
+  return sample.position &&
+         (!parking.place || metres_between(parking.place->point(), *sample.position) >= drift_m);
+}
+
+bool extend_trip(OpenTrip& trip, const TripSample& sample, bool is_stopping) {
+  const bool has_speed = sample.speed.is_number() && std::isfinite(sample.speed.number());
+  const bool is_moving = has_speed && std::abs(sample.speed.number()) >= moving_speed_min;
+  bool is_changed = false;
+  if (has_speed &&
+      (trip.top_speed.empty() || sample.speed.number() > nearest_double(trip.top_speed))) {
+    trip.top_speed.clear();
+    append_json(trip.top_speed, Value::of(sample.speed.number()));
+    is_changed = true;
+  }
+  if (is_moving && !std::exchange(trip.has_moved, true)) is_changed = true;
+  if (!sample.position) return is_changed;
+  if (trip.last && !add_step(trip, *trip.last, *sample.position, sample, is_stopping)) {
+    // A fix within the trip confirms the parking place, so the next step is judged by its time.
+    if (trip.last->at >= trip.started_at || sample.position_at < trip.started_at) return is_changed;
+    trip.last->at = sample.position_at;
+    return true;
+  }
+  trip.last = trip_place(*sample.position, sample.position_at);
+  if (!trip.start) {
+    trip.start = trip.last;
+    trip.measured = {};
+    trip.measured.add(sample.position_at);
+  }
+  trip.has_moved = is_moving;
+  return true;
+}
+
+// A reading that falls, or rises faster than a vehicle drives, is a glitch and is skipped.
+bool read_odometer(OpenTrip& trip, const TripSample& sample) {
+  constexpr std::uint64_t mm_per_ms_max = 400;
+  if (!sample.odometer_mm) return false;
+  if (trip.odometer) {
+    const std::uint64_t millis = millis_since(std::max(trip.odometer->at, trip.started_at), sample);
+    const auto reach = static_cast<std::uint64_t>(lead_in_m_max) * 1000 + millis * mm_per_ms_max;
+    if (*sample.odometer_mm <= trip.odometer->mm || *sample.odometer_mm - trip.odometer->mm > reach)
+      return false;
+    trip.odometer_mm += *sample.odometer_mm - trip.odometer->mm;
+  }
+  trip.odometer = {*sample.odometer_mm, sample.at};
+  return true;
+}
+
+Bytes open_trip_json(const OpenTrip& trip, BytesView device) {
+  JsonObjectWriter json;
+  json.text("trip", trip.name);
+  json.text("device", device);
+  json.number("started_at", trip.started_at);
+  json.raw("start", trip_place_json(trip.start));
+  json.raw("position", trip_place_json(trip.last));
+  write_trip_measures(trip, json);
+  return json.finish();
+}
+
+void end_trip(DeviceWatch& watch, BytesView name, BytesView device, TripEnd reason, bool is_late,
+              std::optional<WallMillis> stopped_at) {
+  const auto trip = std::ranges::find(watch.trips.open, name, &OpenTrip::name);
+  if (const PendingCondition* const stop = watch.find_pending(trip->definition))
+    stopped_at = stop->since;
+  const WallMillis moved_at = std::max(trip->heard_at, trip->last ? trip->last->at : 0);
+  watch.add_event(trip_event(*trip, device, stopped_at.value_or(moved_at), reason, is_late));
+  watch.cancel(trip->definition);
+  watch.parking(trip->name) = {trip->name, trip->last, trip->odometer, !stopped_at};
+  watch.trips.open.erase(trip);
+  watch.has_changed_trips = true;
 }
 
 }  // namespace naru::broker

@@ -10,13 +10,39 @@ namespace naru::broker {
 
 struct TripSample {
   WallMillis at = 0;
+  bool is_device_time = false;
   std::optional<GeoPoint> position;
-  Value speed;
-  bool is_stopping = false;  // Set for the sample at which `end` becomes true.
+  WallMillis position_at = 0;
+  Value speed;  // Null unless it is recent.
+  std::optional<std::uint64_t> odometer_mm;
 };
 
-// Returns false if the sample has changed nothing, as for a parked car whose position drifts.
-bool extend_trip(OpenTrip& trip, const TripSample& sample);
-AlertEvent trip_event(const OpenTrip& trip, BytesView device, WallMillis ended_at);
+enum class TripEnd : std::uint8_t {
+  stopped,
+  silence,
+  no_fix,
+  tags_changed,
+  requested,
+  definition_changed,
+  state_deleted,
+};
+
+// Each returns false if the sample has changed nothing, as for a parked car whose position drifts.
+// `is_stopping` is set for the sample at which `end` becomes true.
+bool extend_trip(OpenTrip& trip, const TripSample& sample, bool is_stopping);
+bool read_odometer(OpenTrip& trip, const TripSample& sample);
+// Keeps the higher one. `speed` is a JSON number, or empty.
+void raise_top_speed(OpenTrip& trip, BytesView speed);
+
+// Returns true if the sample's position is beyond the drift around the parking place.
+bool has_left(const Parking& parking, const TripSample& sample);
+GeoPosition trip_place(GeoPoint point, WallMillis at);
+
+// Returns the JSON object that lists the trip while it is open.
+Bytes open_trip_json(const OpenTrip& trip, BytesView device);
+// Emits the trip's record and removes the trip. It ends at its stop if it has one, and else at the
+// last sample that has shown it to go on. `stopped_at` is for a stop that is not pending.
+void end_trip(DeviceWatch& watch, BytesView name, BytesView device, TripEnd reason, bool is_late,
+              std::optional<WallMillis> stopped_at = {});
 
 }  // namespace naru::broker

@@ -15,37 +15,47 @@ WallMillis newest_time(const StateLeaves& leaves, WallMillis limit) {
   return newest;
 }
 
-void StateReading::read(const AlertSet& set, const StateLeaves& leaves, const Bytes* last_fix_row) {
-  decoded_ = &leaves;
+void StateReading::read(const AlertSet& set, const StateSection& reported, const FixFilter& fixes,
+                        WallMillis now) {
+  decoded_ = &reported.leaves();
   leaves_.clear();
-  for (const StateLeaf& leaf : leaves) leaves_.push_back({leaf.path, leaf.value, leaf.at});
+  removals_.clear();
+  for (const StateLeaf& leaf : *decoded_) leaves_.push_back({leaf.path, leaf.value, leaf.at});
+  for (const StateLeaf& leaf : reported.removals()) removals_.push_back({leaf.path, {}, leaf.at});
   read_fields(set);
-  if (set.reads_position()) find_fix(last_fix_row, 0);
+  if (set.reads_position()) find_fix(fixes, now, 0);
 }
 
-void StateReading::read(const AlertSet& set, BytesView row, const Bytes* last_fix_row,
-                        WallMillis at, FixHint& hint) {
+void StateReading::read(const AlertSet& set, BytesView row, const FixFilter& fixes, WallMillis at,
+                        FixHint& hint) {
   decoded_ = nullptr;
-  leaves_.clear();
   ByteReader in{row};
   DeviceState head;
   StateDiffer::read_head(in, head);
   head.last_request = {in.leb(), in.leb(), in.leb()};
-  for (std::uint64_t left = in.leb(); left != 0 && in.ok(); --left)
-    leaves_.push_back({in.block(), in.block(), in.leb()});
+  for (std::vector<Leaf>* const list : {&leaves_, &removals_}) {
+    list->clear();
+    for (std::uint64_t left = in.leb(); left != 0 && in.ok(); --left)
+      list->push_back({in.block(), in.block(), in.leb()});
+  }
   read_fields(set);
   if (!set.reads_position()) return;
   const auto is_new = [&](std::size_t leaf) {
     return leaf < leaves_.size() && leaves_[leaf].at == at;
   };
   if (hint.version != 0) ++hint.version;
-  if (hint.version == head.version && is_new(hint.latitude) && is_new(hint.longitude))
+  if (hint.version == head.version && !fixes.doubt && is_new(hint.latitude) &&
+      is_new(hint.longitude))
     position_ = parse_coordinates(leaves_[hint.latitude].value, leaves_[hint.longitude].value);
   if (position_) {
     position_since_ = position_at_ = at;
   } else {
-    hint = find_fix(last_fix_row, head.version);
+    hint = find_fix(fixes, at, head.version);
   }
+}
+
+WallMillis StateReading::newest_at() const {
+  return leaves_.empty() ? 0 : std::ranges::max(leaves_, {}, &Leaf::at).at;
 }
 
 void StateReading::add_times(BytesView path, MeasurementTimes& times) const {
@@ -68,7 +78,13 @@ void StateReading::read_fields(const AlertSet& set) {
     Field& field = fields_.emplace_back();
     const BytesView path = input.leaf_path;
     auto leaf = std::ranges::lower_bound(leaves_, path, {}, &Leaf::path);
-    if (leaf == leaves_.end() || !leaf->path.starts_with(path) || leaf->value.empty()) continue;
+    if (leaf == leaves_.end() || !leaf->path.starts_with(path) || leaf->value.empty()) {
+      for (const Leaf& removal : removals_) {
+        if (path.starts_with(removal.path))
+          field = {{JsonSpan::Kind::null, "null"}, std::max(field.at, removal.at)};
+      }
+      continue;
+    }
     if (leaf->path.size() == path.size() && !input.has_index) {
       field = {{kind_of_json(leaf->value.front()), leaf->value}, leaf->at};
       continue;
@@ -79,9 +95,14 @@ void StateReading::read_fields(const AlertSet& set) {
   }
 }
 
-FixHint StateReading::find_fix(const Bytes* last_fix_row, std::uint64_t version) {
+FixHint StateReading::find_fix(const FixFilter& fixes, WallMillis now, std::uint64_t version) {
+  if (fixes.awaits_pair(now) && fixes.last) {
+    position_ = fixes.last->point();
+    position_since_ = position_at_ = fixes.last->at;
+    return {};
+  }
   const StateLeaves& leaves = decoded();
-  const std::optional<CurrentFix> fix = find_current_fix(leaves, last_fix_row);
+  const std::optional<CurrentFix> fix = fixes.current(leaves, now);
   if (!fix) return {};
   position_ = fix->point;
   position_since_ = std::min(fix->latitude->at, fix->longitude->at);

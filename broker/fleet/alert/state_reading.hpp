@@ -7,7 +7,7 @@
 // leaves. Bounded by state_bytes_max for each input.
 #pragma once
 
-#include "broker/fleet/device/geo_position.hpp"
+#include "broker/fleet/device/fix_filter.hpp"
 #include "broker/rules/measurement_times.hpp"
 #include "broker/rules/value.hpp"
 
@@ -27,18 +27,20 @@ WallMillis newest_time(const StateLeaves& leaves, WallMillis limit);
 class StateReading {
  public:
   struct Field {
-    JsonSpan value;
-    WallMillis at = 0;  // 0 if it is not reported.
+    JsonSpan value;     // Null if it was removed, and missing if it has never been reported.
+    WallMillis at = 0;  // 0 if it is missing.
   };
 
-  void read(const AlertSet& set, const StateLeaves& leaves, const Bytes* last_fix_row);
+  void read(const AlertSet& set, const StateSection& reported, const FixFilter& fixes,
+            WallMillis now);
   // Reads the row that an ordinary report of time `at` has produced, and updates the hint.
-  void read(const AlertSet& set, BytesView row, const Bytes* last_fix_row, WallMillis at,
+  void read(const AlertSet& set, BytesView row, const FixFilter& fixes, WallMillis at,
             FixHint& hint);
 
   const Field& field(std::size_t input) const { return fields_[input]; }
   const std::optional<GeoPoint>& position() const { return position_; }
   WallMillis position_at() const { return position_at_; }
+  WallMillis newest_at() const;  // Of all reported values.
   // These add the time of each value at or below a leaf's path, and of each coordinate.
   void add_times(BytesView path, MeasurementTimes& times) const;
   void add_position_times(MeasurementTimes& times) const;
@@ -50,10 +52,10 @@ class StateReading {
   };
 
   void read_fields(const AlertSet& set);
-  FixHint find_fix(const Bytes* last_fix_row, std::uint64_t version);
+  FixHint find_fix(const FixFilter& fixes, WallMillis now, std::uint64_t version);
   const StateLeaves& decoded();
 
-  std::vector<Leaf> leaves_;
+  std::vector<Leaf> leaves_, removals_;
   const StateLeaves* decoded_ = nullptr;  // Null until a row's leaves are needed in that form.
   StateLeaves copies_;
   Texts texts_;

@@ -210,7 +210,7 @@ ShadowVerdict LaneShadows::update(ShadowName shadow, const AwsMessage& message,
     state.updated_at = now;
     put(shadow, storage::encode_row(state), unit);
   } else {
-    states_.observe_request(draft, patch);
+    states_.observe_request(draft, patch, own != nullptr);
     states_.write(draft, unit);
   }
   Verdict verdict =

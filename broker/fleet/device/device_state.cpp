@@ -77,33 +77,41 @@ Bytes client_token_of(BytesView request) {
   return has_token ? Bytes{found[0].raw} : Bytes{};
 }
 
-bool DeviceState::merge(const StateUpdate& update, WallMillis at, StateSection::Order order) {
-  const auto removes = [](const StateLeaf& each) { return each.value.empty(); };
-  if (can_end_fix(update.reported) || std::ranges::any_of(update.reported, removes)) {
-    std::optional<GeoPosition> fix = find_position(reported.leaves());
-    if (fix && !(earlier_fix && earlier_fix->is_better_than(*fix))) earlier_fix = std::move(fix);
+bool DeviceState::is_ordinary_move(const StateLeaves& patch, WallMillis at,
+                                   FixFilter::Timing timing) const {
+  OrdinaryMove move;
+  for (const StateLeaf& change : patch) {
+    if (change.value.empty()) return false;
+    if (position_field(change.path) == PositionField::none) continue;
+    const StateLeaf* const old = reported.find(change.path);
+    if (old == nullptr || old->at > at) return false;
+    const bool is_timed = timing == FixFilter::Timing::device_clock;
+    if (!move.add(change.path, old->value, change.value,
+                  is_timed ? std::optional{at - old->at} : std::nullopt))
+      return false;
   }
+  return move.is_complete() && !(move.has_coordinates() && fixes.doubt);
+}
+
+bool DeviceState::merge(const StateUpdate& update, WallMillis at, StateSection::Order order) {
+  using enum FixFilter::Timing;
+  const FixFilter::Timing timing = order == StateSection::Order::always_wins ? request
+                                   : update.evidence.source == TimeSource::device_clock
+                                       ? device_clock
+                                       : arrival;
+  const bool is_ordinary = is_ordinary_move(update.reported, at, timing);
+  const auto before = is_ordinary ? std::nullopt : find_position(reported.leaves());
   for (const Bytes& path : update.left_out) reported.distrust(path, at);
   bool is_reported = reported.merge(update.reported, at, order, update.evidence);
-  for (const StateLeaf& leaf : update.reported) {
-    if (is_missing_coordinate(leaf)) reported.distrust(leaf.path, at);
+  if (!is_ordinary) {
+    for (const StateLeaf& leaf : update.reported) {
+      if (is_missing_coordinate(leaf)) reported.distrust(leaf.path, at);
+    }
+    fixes.note(before, find_position(reported.leaves()), update.reported, at, timing);
   }
   for (const Bytes& path : update.empty_objects)
     is_reported = reported.note_object(path, at) || is_reported;
   return desired.merge(update.desired, at, order) || is_reported;
-}
-
-const GeoPosition* DeviceState::unstored_fix(const Bytes* stored_row) const {
-  if (!earlier_fix) return nullptr;
-  const std::optional<GeoPosition> known = find_position(reported.leaves(), stored_row);
-  return !known || earlier_fix->is_better_than(*known) ? &*earlier_fix : nullptr;
-}
-
-const Bytes* DeviceState::last_fix_row(const Bytes* stored_row, Bytes& scratch) const {
-  const GeoPosition* const fix = unstored_fix(stored_row);
-  if (fix == nullptr) return stored_row;
-  scratch = storage::encode_row(*fix);
-  return &scratch;
 }
 
 StateSection::Order DeviceState::place_own(Position& message, bool has_own_time) {

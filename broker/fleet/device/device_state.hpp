@@ -6,7 +6,7 @@
 // No IO. Values. The fields of DeviceState are a stored format. Bounded by state_bytes_max.
 #pragma once
 
-#include "broker/fleet/device/geo_position.hpp"
+#include "broker/fleet/device/fix_filter.hpp"
 #include "broker/fleet/device/state_section.hpp"
 
 namespace naru::broker {
@@ -40,8 +40,7 @@ struct DeviceState {
   Position newest;        // Of the messages that were merged.
   Position last_request;  // The last update over MQTT, which a failover may repeat.
   StateSection reported, desired;
-  // The position before a merge that may have ended the fix. Not stored with the document.
-  std::optional<GeoPosition> earlier_fix{};
+  FixFilter fixes{};  // Not stored with the document.
 
   template <class Archive>
   void fields(Archive& a) {
@@ -55,18 +54,20 @@ struct DeviceState {
   // Returns how to merge the message, and corrects its time.
   StateSection::Order place_own(Position& message, bool has_own_time);
 
-  // Returns `earlier_fix` if it is better than both the reported position and the stored row of
-  // the last fix, which may be null. Otherwise returns null.
-  const GeoPosition* unstored_fix(const Bytes* stored_row) const;
-  // Returns the row of the last fix as it will be once this state is written: `stored_row`, or a
-  // new row in `scratch`.
-  const Bytes* last_fix_row(const Bytes* stored_row, Bytes& scratch) const;
+  // Returns the newest fix, however old it is.
+  std::optional<GeoPosition> position(WallMillis now) const {
+    return fixes.newest(find_position(reported.leaves()), now);
+  }
 
   std::size_t bytes() const { return reported.bytes() + desired.bytes(); }
   bool is_too_large() const { return bytes() > state_bytes_max; }
   Bytes delta_json() const { return values_json(desired.missing_from(reported)); }
   // `client_token` is JSON, or empty for none.
   Bytes json(BytesView device, BytesView client_token = {}) const;
+
+ private:
+  // Returns true if `fixes` need not see this patch.
+  bool is_ordinary_move(const StateLeaves& patch, WallMillis at, FixFilter::Timing timing) const;
 };
 
 inline constexpr const char* unreadable_state =

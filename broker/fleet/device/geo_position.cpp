@@ -9,7 +9,6 @@
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/parse_number.hpp"
 #include "broker/text/take_until.hpp"
-#include "storage/tables/schema.hpp"
 
 namespace naru::broker {
 
@@ -66,11 +65,6 @@ BytesView bare_degrees(BytesView text) {
   return text.substr(0, text.find_last_not_of("\" ") + 1);
 }
 
-std::optional<double> degrees_of(BytesView text, double limit) {
-  const auto value = parse_number<double>(bare_degrees(text));
-  return value && std::abs(*value) <= limit ? value : std::nullopt;
-}
-
 // If the coordinates come one by one, a single 0 is half of "no fix".
 std::optional<GeoPoint> fix_of(BytesView latitude, BytesView longitude, bool are_together) {
   const auto north = degrees_of(latitude, 90), east = degrees_of(longitude, 180);
@@ -119,7 +113,7 @@ FixSearch search_fix(const StateLeaves& reported) {
     const auto rank = rank_under(name.is_place() ? BytesView{leaf.path} : name.before);
     if (!rank || --searches_left[*rank] < 0) continue;
     const auto found = is_text ? fix_in_leaf(leaf) : fix_beside(leaf, name.before, reported);
-    const GeoPosition place{{}, {}, leaf.at, *rank};
+    const GeoPosition place{{}, {}, found ? found->at() : leaf.at, *rank};
     if (found || is_missing_coordinate(leaf)) first_rank = std::min(first_rank, *rank);
     if (found && (!search.fix || place.is_better_than(search.best))) {
       search.fix = found;
@@ -134,6 +128,11 @@ FixSearch search_fix(const StateLeaves& reported) {
 }
 
 }  // namespace
+
+std::optional<double> degrees_of(BytesView text, double limit) {
+  const auto value = parse_number<double>(bare_degrees(text));
+  return value && std::abs(*value) <= limit ? value : std::nullopt;
+}
 
 double GeoPosition::lat() const { return degrees_of(latitude, 90).value_or(0); }
 double GeoPosition::lon() const { return degrees_of(longitude, 180).value_or(0); }
@@ -157,22 +156,11 @@ std::optional<GeoPosition> find_position(const StateLeaves& reported) {
   return std::move(search.best);
 }
 
-std::optional<GeoPosition> find_position(const StateLeaves& reported, const Bytes* last_fix_row) {
-  std::optional<GeoPosition> current = find_position(reported);
-  GeoPosition last;
-  if (last_fix_row != nullptr && storage::decode_row(*last_fix_row, last) &&
-      (!current || last.is_better_than(*current)))
-    return last;
-  return current;
-}
-
-std::optional<CurrentFix> find_current_fix(const StateLeaves& reported, const Bytes* last_fix_row) {
+std::optional<CurrentFix> find_current_fix(const StateLeaves& reported,
+                                           const std::optional<GeoPosition>& last_fix) {
   const FixSearch search = search_fix(reported);
   if (search.lost && search.lost->is_better_than(search.best)) return std::nullopt;
-  GeoPosition last;
-  if (last_fix_row != nullptr && storage::decode_row(*last_fix_row, last) &&
-      last.is_better_than(search.best))
-    return std::nullopt;
+  if (last_fix && last_fix->is_better_than(search.best)) return std::nullopt;
   return search.fix;
 }
 
@@ -181,16 +169,47 @@ std::optional<GeoPoint> parse_coordinates(BytesView latitude, BytesView longitud
   return is_one_text ? fix_in_text(latitude) : fix_of(latitude, longitude, false);
 }
 
-bool can_end_fix(BytesView path, BytesView value) {
-  // Most values end here: a number from 1 to below 90 is a valid coordinate.
-  if (value.size() > 2 && value[0] > '0' && value[0] < '9' && (value[1] == '.' || value[2] == '.'))
-    return false;
+PositionField position_field(BytesView path) {
+  // Most names end here. These are the last two letters of all words below.
+  constexpr BytesView endings = "atdeonngpsssosdsesoceoid";
+  if (path.size() < 4) return PositionField::none;
+  const char first = lower_letter(path[path.size() - 3]),
+             last = lower_letter(path[path.size() - 2]);
+  std::size_t ending = 0;
+  while (ending < endings.size() && (endings[ending + 1] != last || endings[ending] != first))
+    ending += 2;
+  if (ending == endings.size()) return PositionField::none;
   const LastWord name{path};
-  if (name.is_latitude() || name.is_longitude())
-    return degrees_of(value, name.is_latitude() ? 90 : 180).value_or(0) == 0;
-  if (!value.empty() && kind_of_json(value[0]) == JsonSpan::Kind::number)
-    return false;  // As throttle_position.
-  return path.empty() || ((name.is_pair() || name.is_place()) && !fix_in_text(value));
+  if (name.is_latitude()) return PositionField::latitude;
+  if (name.is_longitude()) return PositionField::longitude;
+  if (name.is_pair()) return PositionField::pair;
+  if (name.is_place()) return PositionField::place;
+  return name.is_among({"valid"}) ? PositionField::validity : PositionField::none;
+}
+
+bool calls_position_invalid(const StateLeaves& patch) {
+  return std::ranges::any_of(patch, [&](const StateLeaf& flag) {
+    if (flag.value != "false" || position_field(flag.path) != PositionField::validity) return false;
+    const BytesView parent = LastWord{flag.path}.before;
+    return LastWord{parent}.is_receiver() || std::ranges::any_of(patch, [&](const StateLeaf& each) {
+             const LastWord name{each.path};
+             return name.before == parent && (name.is_latitude() || name.is_pair());
+           });
+  });
+}
+
+bool can_end_fix(BytesView path, BytesView value) {
+  switch (position_field(path)) {
+    case PositionField::latitude: return degrees_of(value, 90).value_or(0) == 0;
+    case PositionField::longitude: return degrees_of(value, 180).value_or(0) == 0;
+    case PositionField::pair:
+    case PositionField::place:  // A number is something else, as throttle_position.
+      return value.empty() ||
+             (kind_of_json(value[0]) != JsonSpan::Kind::number && !fix_in_text(value));
+    case PositionField::validity:
+    case PositionField::none: break;
+  }
+  return path.empty();
 }
 
 bool is_missing_coordinate(const StateLeaf& leaf) {

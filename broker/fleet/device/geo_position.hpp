@@ -1,6 +1,7 @@
 // broker/fleet/device/geo_position.hpp
 //
-// Finds a device's position among the values that it has reported.
+// Finds a device's coordinates among the values that it has reported. FixFilter decides whether the
+// device was there.
 //
 // No IO; pure. Any thread.
 #pragma once
@@ -13,8 +14,10 @@ namespace naru::broker {
 // Its fields are a stored format.
 struct GeoPosition {
   Bytes latitude, longitude;  // Decimal numbers, as they were reported.
-  WallMillis at = 0;
-  std::uint8_t rank = 0;  // Lower for names that more likely mean the device itself.
+  WallMillis at = 0;          // Of the newer coordinate.
+  std::uint8_t rank = 0;      // Lower for names that more likely mean the device itself.
+
+  bool operator==(const GeoPosition&) const = default;
   template <class Archive>
   void fields(Archive& a) {
     a(latitude, longitude, at, rank);
@@ -22,6 +25,7 @@ struct GeoPosition {
 
   double lat() const;
   double lon() const;
+  GeoPoint point() const { return {lat(), lon()}; }
   // Each step down in rank counts as five minutes of age. Age does not overrule the position that a
   // rule has named, and never favours a landmark such as `home` or `cell`.
   bool is_better_than(const GeoPosition& other) const;
@@ -31,8 +35,6 @@ struct GeoPosition {
 // goes first, then a pair at the top or under a name such as `gps`, unless it is stale. A
 // destination never counts, and 0, 0 means no fix.
 std::optional<GeoPosition> find_position(const StateLeaves& reported);
-// The same, or the position in the row of the last fix if that is better. The row may be null.
-std::optional<GeoPosition> find_position(const StateLeaves& reported, const Bytes* last_fix_row);
 
 // Where a device is now, and the leaves that say so. Both are one leaf for a position in a string.
 struct CurrentFix {
@@ -40,13 +42,30 @@ struct CurrentFix {
   const StateLeaf* latitude = nullptr;
   const StateLeaf* longitude = nullptr;
   bool is_stand_in = false;  // Set if a pair with a more likely name is stale, and could resume.
+
+  WallMillis at() const { return std::max(latitude->at, longitude->at); }
 };
 // Like find_position(), but returns nothing while the fix is lost: neither the last fix nor a pair
 // with a less likely name, such as `home.lat`, stands in for it.
 std::optional<CurrentFix> find_current_fix(const StateLeaves& reported,
-                                           const Bytes* last_fix_row = nullptr);
+                                           const std::optional<GeoPosition>& last_fix = {});
 // Returns the point for new values of those two leaves, or nothing if one is 0 or invalid.
 std::optional<GeoPoint> parse_coordinates(BytesView latitude, BytesView longitude);
+
+// What a field can be, by the last word of its name.
+enum class PositionField : std::uint8_t {
+  none,
+  latitude,
+  longitude,
+  pair,      // Both in one string, such as `latlng`.
+  place,     // Perhaps both in one string, or an object with both, such as `gps`.
+  validity,  // `valid`, which a tracker sets to false when it repeats its last coordinates.
+};
+PositionField position_field(BytesView path);
+// Returns true if the patch says that its own coordinates are not valid.
+bool calls_position_invalid(const StateLeaves& patch);
+// Returns a coordinate's number, or nothing if it is not one of at most `limit` degrees.
+std::optional<double> degrees_of(BytesView text, double limit);
 
 // Returns true if this change, given as in StateLeaf, can leave a state without its position.
 bool can_end_fix(BytesView path, BytesView value);

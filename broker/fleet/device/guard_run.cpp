@@ -13,7 +13,7 @@ void GuardRun::observe(BytesView device, const StateSection& reported, WallMilli
   for (const JsonPath& path : condition_.fields().paths())
     times.push_back(reported.time_of(path).value_or(0));
   const auto fix = holds && condition_.fields().reads_position()
-                       ? find_current_fix(reported.leaves(), context.last_fix_row)
+                       ? context.current_fix(reported.leaves())
                        : std::nullopt;
   if (fix) times.insert(times.end(), {fix->latitude->at, fix->longitude->at});
   if (!holds || times.empty()) {

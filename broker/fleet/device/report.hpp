@@ -31,6 +31,11 @@ struct Report {
   static Result<Report> parse(BytesView payload, const ReportHead& head);
 
   bool has_values() const;
+  // Returns the time from the first sample to the last, or 0 if they have no times.
+  std::uint64_t span_ms() const {
+    const WallMillis first = samples.front().measured_at(), last = samples.back().measured_at();
+    return first != 0 && last > first ? last - first : 0;
+  }
   // Removes the oldest samples until merging them all into this state stays within
   // sample_values_max. Returns false if it has removed none.
   bool keep_affordable(const StateSection& reported);

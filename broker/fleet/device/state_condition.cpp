@@ -102,9 +102,7 @@ Bytes StateCondition::check(BytesView device, const StateSection& reported,
     values.push_back(read_state_field(reported.leaves(), path, texts));
     if (path.empty()) whole = values.back().raw;
   }
-  const auto fix = fields_.reads_position()
-                       ? find_current_fix(reported.leaves(), context.last_fix_row)
-                       : std::nullopt;
+  const auto fix = fields_.reads_position() ? context.current_fix(reported.leaves()) : std::nullopt;
   DeviceScope scope{device, context, fix ? std::optional{fix->point} : std::nullopt, is_strict};
   scope.set_payload(whole);
   if (scope.test(expression_, values).value_or(false)) return {};
@@ -126,7 +124,7 @@ Bytes StateCondition::check_values(const StateSection& reported, WallMillis now,
     if (!fault.empty()) return path_text(path) + fault;
   }
   if (!fields_.reads_position()) return {};
-  const auto fix = find_current_fix(reported.leaves(), context.last_fix_row);
+  const auto fix = context.current_fix(reported.leaves());
   if (!fix) return "the position is not known: the device has no fix";
   for (const StateLeaf* const leaf : {fix->latitude, fix->longitude}) {
     const Bytes fault = freshness.check(leaf->at, !leaf->is_fit);

@@ -39,7 +39,7 @@ bool StateDiffer::read_head(ByteReader& row, DeviceState& head) {
 }
 
 std::optional<BytesView> StateDiffer::diff(BytesView row, const DeviceState& head, BytesView report,
-                                           WallMillis at) {
+                                           WallMillis at, bool is_device_time) {
   static const std::array<JsonPath, 1> whole;
   std::array<JsonSpan, 1> found;
   if (report.size() > state_bytes_max || !scan_json(report, whole, found) ||
@@ -63,7 +63,8 @@ std::optional<BytesView> StateDiffer::diff(BytesView row, const DeviceState& hea
   Encoder{edits_}(row.size() - left_at_head, head_, ByteWriter::leb_size(at), at);
   for (int field = 0; field < 3; ++field) in.leb();  // DeviceState::last_request.
   bytes_ = 0;
-  if (!edit_reported(in, left_at_head, at) || skip_removals(in) > at || !keeps_delta(in))
+  if (!edit_reported(in, left_at_head, at, is_device_time) || skip_removals(in) > at ||
+      !keeps_delta(in))
     return std::nullopt;
   skip_removals(in);
   if (!in.done() || bytes_ > state_bytes_max) return std::nullopt;
@@ -99,7 +100,10 @@ bool StateDiffer::flatten(BytesView object, BytesView parent, std::size_t depth)
 }
 
 // Both lists are sorted. A value whose path is new or repeated is never reached.
-bool StateDiffer::edit_reported(ByteReader& row, std::size_t left_at_head, WallMillis at) {
+bool StateDiffer::edit_reported(ByteReader& row, std::size_t left_at_head, WallMillis at,
+                                bool is_device_time) {
+  replaced_ = {};
+  move_ = {};
   std::size_t left_at_edit = left_at_head;
   auto next = values_.begin();
   BytesView time_bytes;  // Of stored_at. Most values share their time, so it is decoded once.
@@ -117,14 +121,17 @@ bool StateDiffer::edit_reported(ByteReader& row, std::size_t left_at_head, WallM
     if (next != values_.end() && next->path == path) {
       if (stored_at > at) return false;
       next->is_different = next->json != json;
-      if (can_end_fix(path, next->json)) return false;
+      replaced_.add(stored_at, next->is_different);
+      if (!move_.add(path, json, next->json,
+                     is_device_time ? std::optional{at - stored_at} : std::nullopt))
+        return false;
       json = (next++)->json;
       Encoder{edits_}(distance, json);
       left_at_edit = row.left();
     }
     bytes_ += path.size() + json.size();
   }
-  return next == values_.end();
+  return next == values_.end() && move_.is_complete();
 }
 
 bool StateDiffer::keeps_delta(ByteReader& row) {

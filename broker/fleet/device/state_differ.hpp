@@ -25,7 +25,11 @@ class StateDiffer {
   // Returns StateChange::edits, valid until the next call, or nothing unless the report is
   // ordinary. `head` has the new values of those fields, and `at` is the time of the report.
   std::optional<BytesView> diff(BytesView row, const DeviceState& head, BytesView report,
-                                WallMillis at);
+                                WallMillis at, bool is_device_time = false);
+  // These describe the last report that was ordinary. If it has coordinates, it is so only while
+  // the device's FixFilter has no doubt.
+  const ReplacedValues& replaced() const { return replaced_; }
+  bool has_coordinates() const { return move_.has_coordinates(); }
 
  private:
   struct Value {
@@ -36,13 +40,15 @@ class StateDiffer {
   };
 
   bool flatten(BytesView object, BytesView parent, std::size_t depth);
-  bool edit_reported(ByteReader& row, std::size_t left_at_head, WallMillis at);
+  bool edit_reported(ByteReader& row, std::size_t left_at_head, WallMillis at, bool is_device_time);
   bool keeps_delta(ByteReader& row);
 
   std::vector<char> paths_;  // Never grows beyond its capacity, so views stay valid.
   std::vector<Value> values_;
   std::size_t bytes_ = 0;  // As DeviceState::bytes(), after the change.
   Bytes head_, edits_;
+  ReplacedValues replaced_;
+  OrdinaryMove move_;
 };
 
 }  // namespace naru::broker

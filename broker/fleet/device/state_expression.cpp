@@ -86,6 +86,7 @@ Value DeviceScope::evaluate(const Expression& expression, std::span<const JsonSp
   Scope scope{message_, values, texts_};
   scope.is_strict = is_strict_;
   scope.device = this;
+  nearest_.reset();
   const Value value = expression.evaluate(scope);
   fault_ = std::move(scope.fault);
   return fault_ ? Value{} : value;
@@ -100,22 +101,23 @@ std::optional<bool> DeviceScope::test(const Expression& expression,
 Value DeviceScope::in_zone(Scope& scope, BytesView reference, std::optional<double> margin_m) {
   if (margin_m && (*margin_m < 0 || *margin_m > zone_margin_m_max)) scope.fail(margin_fault);
   if (!position_ || scope.fault) return {};
-  for (const Lookup& each : lookups_) {
-    if (each.reference == reference && each.margin_m == margin_m) return each.result();
+  auto lookup = std::ranges::find_if(lookups_, [&](const Lookup& each) {
+    return each.reference == reference && each.margin_m == margin_m;
+  });
+  if (lookup == lookups_.end()) {
+    const ZoneSet& zones = zones_or_none(context_.zones);
+    BytesView feature;
+    const std::optional<ZoneSide> side = zones.locate(reference, *position_, margin_m, &feature);
+    if (!side) {
+      scope.fail(zones.check_reference(reference));
+      return {};
+    }
+    if (lookups_.size() == lookups_.capacity()) lookups_.pop_back();
+    lookup = lookups_.insert(lookups_.end(), {reference, margin_m, *side, feature});
   }
-  const ZoneSet& zones = zones_or_none(context_.zones);
-  const std::optional<ZoneSide> side = zones.locate(reference, *position_, margin_m);
-  if (!side) {
-    scope.fail(zones.check_reference(reference));
-    return {};
-  }
-  if (lookups_.size() == lookups_.capacity()) lookups_.pop_back();
-  lookups_.push_back({reference, margin_m, *side});
-  return lookups_.back().result();
-}
-
-Value DeviceScope::Lookup::result() const {
-  return side == ZoneSide::in_margin ? Value{} : Value::of(side == ZoneSide::inside);
+  if (!nearest_ || lookup->side < nearest_->side) nearest_ = *lookup;
+  return lookup->side == ZoneSide::in_margin ? Value{}
+                                             : Value::of(lookup->side == ZoneSide::inside);
 }
 
 Value DeviceScope::tag(BytesView key) {

@@ -9,7 +9,7 @@
 #include <boost/container/static_vector.hpp>
 
 #include "broker/fleet/device/device_tags.hpp"
-#include "broker/fleet/device/state_section.hpp"
+#include "broker/fleet/device/fix_filter.hpp"
 #include "broker/rules/expression.hpp"
 #include "broker/rules/zone/geo_point.hpp"
 
@@ -22,7 +22,12 @@ enum class ZoneSide : std::uint8_t;
 struct ConditionContext {
   const ZoneSet* zones = nullptr;
   const Bytes* tags_row = nullptr;
-  const Bytes* last_fix_row = nullptr;  // See find_current_fix().
+  const FixFilter* fixes = nullptr;
+  WallMillis now = FixFilter::any_later_time;
+
+  std::optional<CurrentFix> current_fix(const StateLeaves& reported) const {
+    return fixes != nullptr ? fixes->current(reported, now) : find_current_fix(reported);
+  }
 };
 
 // Adds what the expression reads to `fields`. Expressions may share a list of up to scan_paths_max
@@ -40,6 +45,8 @@ class DeviceScope final : private DeviceLookups {
   DeviceScope(BytesView device, const ConditionContext& context, std::optional<GeoPoint> position,
               bool is_strict = false);
 
+  void set_strict(bool is_strict) { is_strict_ = is_strict; }
+  void set_tags(DeviceTags tags) { tags_ = std::move(tags); }  // In place of the context's.
   // Sets the value of received_at(), which is 0 otherwise.
   void set_time(WallMillis time) { message_.stamp.received_at = time; }
 
@@ -51,16 +58,19 @@ class DeviceScope final : private DeviceLookups {
   // Gives payload_hex() and payload_base64() the state as JSON.
   void set_payload(BytesView json) { message_.payload = json; }
 
- private:
-  Value in_zone(Scope& scope, BytesView reference, std::optional<double> margin_m) override;
-  Value tag(BytesView key) override;
-
+  // The first call of in_zone() in the last evaluation that has found the device inside, or else
+  // the nearest one. Empty if there was no call with a position.
   struct Lookup {
     BytesView reference;
     std::optional<double> margin_m;
     ZoneSide side;
-    Value result() const;
+    BytesView feature;  // The name of the feature that the device is in. Can be empty.
   };
+  const std::optional<Lookup>& nearest_zone() const { return nearest_; }
+
+ private:
+  Value in_zone(Scope& scope, BytesView reference, std::optional<double> margin_m) override;
+  Value tag(BytesView key) override;
 
   ConditionContext context_;
   std::optional<GeoPoint> position_;
@@ -70,6 +80,7 @@ class DeviceScope final : private DeviceLookups {
   std::optional<Bytes> fault_;
   std::optional<DeviceTags> tags_;                      // Decoded at the first call of tag().
   boost::container::static_vector<Lookup, 8> lookups_;  // Conditions often share a zone.
+  std::optional<Lookup> nearest_;
 };
 
 }  // namespace naru::broker

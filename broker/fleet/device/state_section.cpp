@@ -286,9 +286,28 @@ void StateSection::distrust(BytesView path, WallMillis at) {
     leaf.is_fit = leaf.is_fit && leaf.at > at;
 }
 
-bool StateSection::has(BytesView path) const {
-  const Range range = overlapping(path);
-  return range.first != range.last && leaves_[range.first].path == path;
+const StateLeaf* StateSection::find(BytesView path) const {
+  const auto found = std::ranges::lower_bound(
+      leaves_, path, {}, [](const StateLeaf& leaf) { return BytesView{leaf.path}; });
+  return found != leaves_.end() && found->path == path ? &*found : nullptr;
+}
+
+ReplacedValues StateSection::replaced_by(const StateLeaves& patch) const {
+  ReplacedValues replaced;
+  for (const StateLeaf& change : patch) {
+    const StateLeaf* leaf = find(change.path);
+    if (leaf == nullptr) {
+      const auto removal = std::ranges::find(removals_, change.path, &StateLeaf::path);
+      if (removal != removals_.end()) leaf = &*removal;
+    }
+    replaced.add(leaf != nullptr ? leaf->at : 0, leaf == nullptr || leaf->value != change.value);
+  }
+  return replaced;
+}
+
+void StateSection::keep_only(const std::function<bool(BytesView)>& is_kept) {
+  for (StateLeaves* const list : {&leaves_, &removals_})
+    std::erase_if(*list, [&](const StateLeaf& each) { return !is_kept(each.path); });
 }
 
 bool StateSection::has_newer(BytesView path, WallMillis at) const {

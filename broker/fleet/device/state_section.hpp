@@ -10,6 +10,7 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <span>
 #include <vector>
@@ -60,6 +61,19 @@ Result<StateLeaves> flatten_patch(const JsonSpan& patch, bool is_desired = false
 Bytes values_json(const StateLeaves& leaves);
 Bytes times_json(const StateLeaves& leaves);
 
+// The values that a report replaces.
+struct ReplacedValues {
+  WallMillis oldest_at = UINT64_MAX;  // 0 if the report has a new path.
+  WallMillis newest_at = 0;
+  bool is_any_different = false;
+
+  void add(WallMillis at, bool is_different) {
+    oldest_at = std::min(oldest_at, at);
+    newest_at = std::max(newest_at, at);
+    is_any_different = is_any_different || is_different;
+  }
+};
+
 class StateSection {
  public:
   // What a patch does with a value whose time is not before its own.
@@ -77,6 +91,13 @@ class StateSection {
   bool is_in_future(WallMillis at) const;
 
   const StateLeaves& leaves() const { return leaves_; }
+  // The newest paths that were removed, as by a null, with their times. Not sorted.
+  const StateLeaves& removals() const { return removals_; }
+  // Returns the leaf with exactly this path, or null.
+  const StateLeaf* find(BytesView path) const;
+  ReplacedValues replaced_by(const StateLeaves& patch) const;
+  // Forgets the leaves and removals at all other paths.
+  void keep_only(const std::function<bool(BytesView path)>& is_kept);
   std::size_t bytes() const;
   // Returns the leaves for which `other` has no equal value.
   StateLeaves missing_from(const StateSection& other) const;
@@ -92,7 +113,7 @@ class StateSection {
   bool note_object(BytesView path, WallMillis at);
   // Makes the values at, below or around the path unfit, unless they are newer.
   void distrust(BytesView path, WallMillis at);
-  bool has(BytesView path) const;
+  bool has(BytesView path) const { return find(path) != nullptr; }
   // Returns true if a value at, below or around the path is newer than `at`.
   bool has_newer(BytesView path, WallMillis at) const;
   UnfitValues unfit() const;

@@ -22,6 +22,10 @@ void count_device_row(DeviceRowKind kind, const Bytes& row, ErasureReport& repor
   if (kind == DeviceRowKind::tags) report.count(ErasureItem::tags, decode_tags(&row).tags.size());
   if (TripRow trips; kind == DeviceRowKind::trips && storage::decode_row(row, trips))
     report.count(ErasureItem::open_trips, trips.open.size());
+  if (TripState trips; kind == DeviceRowKind::trip_state && storage::decode_row(row, trips))
+    report.count(ErasureItem::open_trips, trips.open.size());
+  if (AlertState alerts; kind == DeviceRowKind::alert_state && storage::decode_row(row, alerts))
+    report.count(ErasureItem::open_alerts, alerts.open.size());
   if (AlertRow alerts; kind == DeviceRowKind::alerts && storage::decode_row(row, alerts))
     report.count(ErasureItem::open_alerts, alerts.open.size());
   const bool is_state = kind == DeviceRowKind::state || kind == DeviceRowKind::shadow;

@@ -61,6 +61,11 @@ Bytes ErasureMatcher::key_by_rule(std::size_t place, const storage::MessageView&
   if (!reads_topic(rule, message.topic)) return {};
   const LookupTable* const table =
       place < rules_.tables.size() ? rules_.tables[place].get() : nullptr;
+  if (rule.each_key) {  // Only a message of one device can be erased as that device's.
+    Rule::Outcome outcome = rule.judge(message, table);
+    const bool has_one_key = outcome.is_taken && !is_dead(outcome.note) && outcome.others.empty();
+    return has_one_key ? std::move(outcome.key) : Bytes{};
+  }
   Bytes key = rule.device_of(message, table);
   if (key != message.sender) return key;
   // The sender also stands in for a key that the rule cannot make.

@@ -100,7 +100,7 @@ std::optional<Bytes> LaneErasures::blank(BytesView stream, std::uint64_t offset,
   message.topic = message.properties = message.payload = "";
   return storage::encode_row(
       storage::StreamRow{Bytes{record->key}, record->sequence, blank_note,
-                         Bytes{parse_note_text(record->note_text).rule},
+                         Bytes{parse_note_text(record->note_text).source},
                          storage::Message::encoded_of(storage::Message::make(message))});
 }
 

@@ -184,6 +184,7 @@ std::vector<TimedSample> SampleReader::read(const storage::StreamRow& row) const
     sort_by_path(each.values);
     if ((each.at == 0 || each.at == by_gateway) && mode_ == Mode::history)
       each.at = guess_time(each.values, message.stamp.received_at);
+    each.is_device_time = each.at != 0 && each.at != by_gateway && !message.is_will();
     if (each.at == 0) each.at = by_gateway;
     // A will states the time of its CONNECT.
     if (each.at == 0 || message.is_will()) each.at = message.stamp.received_at;

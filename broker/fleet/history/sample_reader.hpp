@@ -20,8 +20,9 @@ inline constexpr std::array<BytesView, 4> usual_time_names{"measured_at", "times
                                                            "timestamp_iso", "ts"};
 
 struct TimedSample {
-  WallMillis at = 0;   // Never after the time of receipt.
-  StateLeaves values;  // A patch for StateSection::merge(), sorted by path.
+  WallMillis at = 0;            // Never after the time of receipt.
+  StateLeaves values;           // A patch for StateSection::merge(), sorted by path.
+  bool is_device_time = false;  // Cleared if `at` is the time of receipt.
 };
 
 class SampleReader {

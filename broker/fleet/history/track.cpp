@@ -7,9 +7,7 @@
 #include <set>
 #include <utility>
 
-#include "broker/fleet/device/geo_position.hpp"
 #include "broker/fleet/history/signal_history.hpp"
-#include "broker/text/ascii_case.hpp"
 
 namespace naru::broker {
 namespace {
@@ -24,13 +22,6 @@ double detour_of(const TrackPoint& before, const TrackPoint& point, const TrackP
   const double square = dx * dx + dy * dy;
   const double along = square == 0 ? 0 : std::clamp((x * dx + y * dy) / square, 0.0, 1.0);
   return std::hypot(x - along * dx, y - along * dy);
-}
-
-bool can_name_coordinate(BytesView path) {
-  path.remove_suffix(1);
-  const Bytes name = ascii_lower(path);
-  return name.ends_with("lat") || name.ends_with("lon") || name.ends_with("lng") ||
-         name.ends_with("long") || name.ends_with("latitude") || name.ends_with("longitude");
 }
 
 }  // namespace
@@ -80,7 +71,8 @@ bool TrackBuilder::note_coordinates(const TimedSample& sample) {
   constexpr std::size_t coordinates_max = 16;
   bool has_any = false;
   for (const StateLeaf& leaf : sample.values) {
-    if (!can_name_coordinate(leaf.path)) continue;
+    const PositionField field = position_field(leaf.path);
+    if (field != PositionField::latitude && field != PositionField::longitude) continue;
     auto known = std::ranges::lower_bound(coordinates_, leaf.path, {}, &StateLeaf::path);
     if (known == coordinates_.end() || known->path != leaf.path) {
       if (coordinates_.size() == coordinates_max) continue;
@@ -93,34 +85,35 @@ bool TrackBuilder::note_coordinates(const TimedSample& sample) {
   return has_any;
 }
 
+void TrackBuilder::Source::add_newest_fix(WallMillis now) {
+  const std::optional<GeoPosition> fix = fixes.newest(coordinates, now);
+  if (!fix) return;
+  const TrackPoint point{fix->at, fix->lat(), fix->lon()};
+  if (!points.empty() && points.back() == point) return;
+  if (points.size() == 3 * history_points_max && thin_track(points, history_points_max))
+    is_thinned = true;
+  points.push_back(point);
+  minutes.insert(point.at - point.at % 60'000);
+}
+
 void TrackBuilder::add(const TimedSample& sample) {
-  constexpr WallMillis halves_apart_max = 900;
   const bool has_coordinate = note_coordinates(sample);
   std::optional<GeoPosition> position = find_position(sample.values);
-  const bool is_half = !position && has_coordinate;
-  if (is_half) position = find_position(coordinates_);
+  if (!position && has_coordinate) position = find_position(coordinates_);
   if (!position) return;
+  position->at = sample.at;
 
   Source& source = sources_[position->rank];
-  std::vector<TrackPoint>& points = source.points;
-  const TrackPoint point{sample.at, position->lat(), position->lon()};
-  Half half = Half::none;
-  if (is_half && !points.empty()) {
-    const TrackPoint last = points.back();
-    if (point.lat == last.lat && point.lon == last.lon) return;
-    half = point.lon == last.lon ? Half::lat : Half::lon;
-    // The device never was at its new latitude and its old longitude.
-    if (source.half != Half::none && half != source.half &&
-        point.at <= last.at + halves_apart_max) {
-      points.pop_back();
-      half = Half::none;
-    }
+  if (source.coordinates && sample.at < source.coordinates->at) {  // A late upload begins.
+    source.add_newest_fix(FixFilter::any_later_time);
+    source.coordinates.reset();
+    source.fixes = {};
   }
-  source.half = half;
-  if (points.size() == 3 * history_points_max && thin_track(points, history_points_max))
-    source.is_thinned = true;
-  points.push_back(point);
-  source.minutes.insert(point.at - point.at % 60'000);
+  using enum FixFilter::Timing;
+  source.fixes.note(source.coordinates, position, sample.values, sample.at,
+                    sample.is_device_time ? device_clock : arrival);
+  source.coordinates = std::move(position);
+  source.add_newest_fix(sample.at);
 }
 
 bool TrackBuilder::is_outranked(const TrackPoint& point, std::uint8_t rank) const {
@@ -136,6 +129,7 @@ bool TrackBuilder::is_outranked(const TrackPoint& point, std::uint8_t rank) cons
 
 DeviceTrack TrackBuilder::finish(std::size_t points) {
   DeviceTrack track;
+  for (auto& [rank, source] : sources_) source.add_newest_fix(FixFilter::any_later_time);
   for (const auto& [rank, source] : sources_) {
     for (const TrackPoint& point : source.points) {
       if (is_outranked(point, rank)) continue;

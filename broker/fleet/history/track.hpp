@@ -1,6 +1,6 @@
 // broker/fleet/history/track.hpp
 //
-// TrackBuilder collects a device's positions from samples, and thins them to a number of points.
+// TrackBuilder collects a device's fixes from samples, and thins them to a number of points.
 //
 // No IO. One thread at a time. It thins as it goes, and holds at most 30,000 points for each
 // GeoPosition::rank.
@@ -9,6 +9,7 @@
 #include <map>
 #include <set>
 
+#include "broker/fleet/device/fix_filter.hpp"
 #include "broker/fleet/history/sample_reader.hpp"
 
 namespace naru::broker {
@@ -37,14 +38,15 @@ class TrackBuilder {
   DeviceTrack finish(std::size_t points);
 
  private:
-  enum class Half : std::uint8_t { none, lat, lon };
   // The positions of one rank.
   struct Source {
     std::vector<TrackPoint> points;
     std::set<WallMillis> minutes;  // The start of each minute with a point, also a thinned one.
-    // The coordinate in which alone the last point has moved, if it came without the other one.
-    Half half = Half::none;
+    std::optional<GeoPosition> coordinates;  // Of the last sample.
+    FixFilter fixes;
     bool is_thinned = false;
+
+    void add_newest_fix(WallMillis now);
   };
 
   bool note_coordinates(const TimedSample& sample);

@@ -53,8 +53,16 @@ Bytes track_gpx(BytesView device, const DeviceTrack& track) {
 <gpx version="1.1" creator="Naru" xmlns="http://www.topografix.com/GPX/1/1">
 <trk><name>)";
   append_xml_text(out, device);
-  out += "</name><trkseg>\n";
+  out += "</name>";
+  if (track.is_thinned)
+    out += "<desc>thinned to " + std::to_string(track.points.size()) + " points</desc>";
+  out += "<trkseg>\n";
+  constexpr WallMillis pause_max = 15 * 60'000;  // Between the points of one segment.
+  WallMillis previous = 0;
   for (const TrackPoint& point : track.points) {
+    if (!track.is_thinned && previous != 0 && point.at > previous + pause_max)
+      out += "</trkseg><trkseg>\n";
+    previous = point.at;
     out.append("<trkpt lat=\"").append(decimal_degrees(point.lat)).append("\" lon=\"");
     out.append(decimal_degrees(point.lon == 180 ? -180 : point.lon)).append("\"><time>");
     append_iso_time(out, static_cast<std::int64_t>(point.at), 0);
@@ -64,11 +72,12 @@ Bytes track_gpx(BytesView device, const DeviceTrack& track) {
 }
 
 Bytes track_csv(BytesView /*device*/, const DeviceTrack& track) {
-  Bytes out = "time,lat,lon\n";
+  Bytes out = track.is_thinned ? "time,lat,lon,thinned\n" : "time,lat,lon\n";
   for (const TrackPoint& point : track.points) {
     append_iso_time(out, static_cast<std::int64_t>(point.at), 0);
     out.append(",").append(decimal_degrees(point.lat));
-    out.append(",").append(decimal_degrees(point.lon)).append("\n");
+    out.append(",").append(decimal_degrees(point.lon));
+    out.append(track.is_thinned ? ",true\n" : "\n");
   }
   return out;
 }

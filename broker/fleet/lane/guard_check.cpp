@@ -13,9 +13,8 @@ Bytes GuardCheck::check(LaneState& lane, BytesView device, const CommandGuard& g
   if (draft.is_unreadable) return unreadable_state;
   const auto connection = guard.waits ? presence_.describe(lane, device) : std::nullopt;
   const WallMillis connected_at = connection ? connection->connected_at : 0;
-  Bytes unwritten_fix;
-  const ConditionContext known =
-      context_of_state(context_, rows_, lane, device, draft.state, unwritten_fix);
+  ConditionContext known = context_of_state(context_, rows_, lane, device, draft.state);
+  known.now = context_.wall;
   Bytes failure =
       check_guard(guard, device, draft.state.reported, context_.wall, connected_at, known);
   if (guard.for_s != 0) {

@@ -9,10 +9,10 @@
 namespace naru::broker {
 
 ConditionContext context_of_state(const LaneContext& context, const DeviceRows& rows,
-                                  const LaneState& lane, BytesView device, const DeviceState& state,
-                                  Bytes& unwritten_fix) {
+                                  const LaneState& lane, BytesView device,
+                                  const DeviceState& state) {
   return {context.settings.fleet.zones.get(), rows.latest(lane, {DeviceRowKind::tags, device}),
-          state.last_fix_row(rows.latest(lane, {DeviceRowKind::last_fix, device}), unwritten_fix)};
+          &state.fixes};
 }
 
 std::uint64_t GuardRuns::held_ms(const LaneState& lane, BytesView device, const DeviceState& state,
@@ -31,18 +31,15 @@ std::uint64_t GuardRuns::held_ms(const LaneState& lane, BytesView device, const 
                                            {std::move(*condition), guard.max_age_s},
                                            context_.wall});
   }
-  Bytes unwritten_fix;
   entry->run.observe(device, state.reported, context_.wall,
-                     context_of_state(context_, rows_, lane, device, state, unwritten_fix));
+                     context_of_state(context_, rows_, lane, device, state));
   return entry->run.held_ms(std::max(entry->begun_at, connected_at));
 }
 
 void GuardRuns::observe(const LaneState& lane, BytesView device, const DeviceState& state) const {
   const auto found = runs_.of(device).find(device);
   if (found == runs_.of(device).end()) return;
-  Bytes unwritten_fix;
-  const ConditionContext known =
-      context_of_state(context_, rows_, lane, device, state, unwritten_fix);
+  const ConditionContext known = context_of_state(context_, rows_, lane, device, state);
   for (Entry& each : found->second) each.run.observe(device, state.reported, context_.wall, known);
 }
 

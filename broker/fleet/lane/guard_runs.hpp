@@ -47,9 +47,10 @@ class GuardRuns {
   LaneId swept_ = 0;                                               // By the last tick.
 };
 
-// Returns what conditions read beside the state. `unwritten_fix` holds a part of the result.
+// Returns what conditions read beside the state. It borrows from `state`. A coordinate without its
+// partner counts, so that it does not interrupt a run.
 ConditionContext context_of_state(const LaneContext& context, const DeviceRows& rows,
-                                  const LaneState& lane, BytesView device, const DeviceState& state,
-                                  Bytes& unwritten_fix);
+                                  const LaneState& lane, BytesView device,
+                                  const DeviceState& state);
 
 }  // namespace naru::broker

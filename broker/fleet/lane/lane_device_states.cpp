@@ -31,6 +31,7 @@ LaneDeviceStates::Draft LaneDeviceStates::open(BytesView device) const {
   LaneState& lane = context_.led(cluster::lane_of(device));
   Draft draft = decode(lane, device, rows_.latest(lane, {DeviceRowKind::state, device}));
   fitness_.load(lane, device, draft.state.reported);
+  draft.state.fixes = latest_fixes(rows_, lane, device);
   draft.state.reported.note_clock(context_.wall);
   return draft;
 }
@@ -66,23 +67,24 @@ void LaneDeviceStates::observe(Draft& draft, const SampleNote& sample) {
 }
 
 // A request is never late, even if another node's clock has dated a value slightly ahead.
-void LaneDeviceStates::observe_request(Draft& draft, const StateUpdate& update) {
+void LaneDeviceStates::observe_request(Draft& draft, const StateUpdate& update,
+                                       bool is_from_device) {
   if (update.reported.empty() || !alerts_.is_enabled()) return;
   const WallMillis newest =
       newest_time(draft.state.reported.leaves(), context_.wall + clock_tolerance);
-  observe(draft, {{std::max(context_.wall, newest)}});
+  using enum SampleNote::Kind;
+  observe(draft, {{std::max(context_.wall, newest)}, is_from_device ? report : request});
 }
 
 void LaneDeviceStates::write(Draft& draft, UnitDraft& unit) {
   ++draft.state.version;
   draft.state.updated_at = context_.wall;
   write_fitness(draft, unit);
-  keep_last_fix(draft, unit);
+  write_fixes(draft, unit);
   rows_.put(draft.lane, {DeviceRowKind::state, draft.device}, storage::encode_row(draft.state),
             unit);
   replies_.begin_write(draft.device);
-  if (auto watch = std::exchange(draft.watch, std::nullopt))
-    alerts_.store(draft.lane, draft.device, std::move(*watch), unit);
+  write_watch(draft, unit);
   const Bytes delta = draft.state.delta_json();
   if (delta != draft.old_delta && clients_.find_device(draft.device) != nullptr) {
     publish_delta(draft.device, draft.state, delta);
@@ -94,21 +96,39 @@ void LaneDeviceStates::write_fitness(const Draft& draft, UnitDraft& unit) {
   fitness_.store(draft.lane, draft.device, draft.state.reported, unit);
 }
 
-void LaneDeviceStates::keep_last_fix(const Draft& draft, UnitDraft& unit) {
-  if (!draft.state.earlier_fix || !context_.settings.cluster.supports(Feature::last_fix)) return;
-  const DeviceRowName name{DeviceRowKind::last_fix, draft.device};
-  if (const GeoPosition* const fix = draft.state.unstored_fix(rows_.latest(draft.lane, name)))
-    rows_.put(draft.lane, name, storage::encode_row(*fix), unit);
+void LaneDeviceStates::write_watch(Draft& draft, UnitDraft& unit) {
+  if (auto watch = std::exchange(draft.watch, std::nullopt))
+    alerts_.store(draft.lane, draft.device, std::move(*watch), unit);
 }
 
-void LaneDeviceStates::forget_last_fix(const Draft& draft, UnitDraft& unit) {
-  const DeviceRowName name{DeviceRowKind::last_fix, draft.device};
-  if (rows_.latest(draft.lane, name) != nullptr) rows_.put(draft.lane, name, {}, unit);
+void LaneDeviceStates::put_if_changed(const Draft& draft, DeviceRowKind kind, Bytes value,
+                                      UnitDraft& unit) {
+  const Bytes* const stored = rows_.latest(draft.lane, {kind, draft.device});
+  if (stored != nullptr ? *stored != value : !value.empty())
+    rows_.put(draft.lane, {kind, draft.device}, std::move(value), unit);
+}
+
+// The last fix is stored only while it stands in for the coordinates.
+void LaneDeviceStates::write_fixes(const Draft& draft, UnitDraft& unit) {
+  const FixFilter& fixes = draft.state.fixes;
+  const ClusterView& cluster = context_.settings.cluster;
+  if (cluster.supports(Feature::fix_doubts)) {
+    put_if_changed(draft, DeviceRowKind::fix_doubt,
+                   fixes.doubt ? storage::encode_row(*fixes.doubt) : Bytes{}, unit);
+  }
+  if (fixes.last && cluster.supports(Feature::last_fix) &&
+      (fixes.doubt || draft.state.position(context_.wall) == fixes.last))
+    put_if_changed(draft, DeviceRowKind::last_fix, storage::encode_row(*fixes.last), unit);
+}
+
+void LaneDeviceStates::forget_fixes(const Draft& draft, UnitDraft& unit) {
+  put_if_changed(draft, DeviceRowKind::last_fix, {}, unit);
+  put_if_changed(draft, DeviceRowKind::fix_doubt, {}, unit);
 }
 
 void LaneDeviceStates::erase_companions(const Draft& draft, UnitDraft& unit) {
   fitness_.store(draft.lane, draft.device, {}, unit);
-  forget_last_fix(draft, unit);
+  forget_fixes(draft, unit);
   alerts_.on_state_deleted(draft.lane, draft.device, unit);
 }
 
@@ -136,14 +156,22 @@ bool LaneDeviceStates::log_report(const hop::StreamAppend& report, const Evidenc
   if (order != StateSection::Order::wins_ties || !fitness_.is_all_fit(lane, report.key, at))
     return false;
   const std::uint64_t version = head.version++;
-  head.updated_at = context_.wall;
-  const auto edits = differ_.diff(*row, head, report.message.message->view().payload, at);
-  if (!edits) return false;
+  const WallMillis written_at = std::exchange(head.updated_at, context_.wall);
+  const auto edits = differ_.diff(*row, head, report.message.message->view().payload, at,
+                                  evidence.source == TimeSource::device_clock);
+  if (!edits || (differ_.has_coordinates() &&
+                 rows_.latest(lane, {DeviceRowKind::fix_doubt, report.key}) != nullptr))
+    return false;
+  std::optional<SampleNote> sample;
+  if (alerts_.is_enabled()) {
+    sample = describe_sample(report, at, evidence);
+    sample->compare(differ_.replaced(), context_.wall - std::min(context_.wall, written_at));
+    if (!alerts_.is_ordinary(lane, report.key, *sample, differ_.replaced())) return false;
+  }
   UnitDraft unit{context_.units};
   rows_.change_state(lane, *row, {report.key, version, *edits}, unit);
   replies_.begin_write(report.key);
-  if (alerts_.is_enabled())
-    alerts_.on_logged_report(lane, report.key, describe_sample(report, at, evidence), unit);
+  if (sample) alerts_.on_logged_report(lane, report.key, *sample, unit);
   acknowledge(report, unit);
   return true;
 }
@@ -174,6 +202,7 @@ StateVerdict LaneDeviceStates::update(BytesView device, StateUpdate update, std:
   context_.notify(&DeviceEvents::flush);
   Draft draft = open(device);
   update.evidence = Evidence::of_arrival();
+  const std::optional<GeoPosition> last_fix = draft.state.fixes.last;
   draft.state.merge(update, context_.wall, StateSection::Order::always_wins);
   StateVerdict verdict = check(draft, update.version);
   if (verdict.status != state_ok || !context_.room.sessions) {
@@ -181,9 +210,13 @@ StateVerdict LaneDeviceStates::update(BytesView device, StateUpdate update, std:
     return verdict;
   }
   UnitDraft unit{context_.units};
-  draft.state.earlier_fix.reset();  // An operator who removes a position wants it gone.
-  if (can_end_fix(update.reported)) forget_last_fix(draft, unit);
-  observe_request(draft, update);
+  if (can_end_fix(update.reported)) {  // An operator who removes a position wants it gone.
+    draft.state.fixes = {};
+    forget_fixes(draft, unit);
+  } else {
+    draft.state.fixes.last = last_fix;
+  }
+  observe_request(draft, update, false);
   write_and_announce(draft, unit);
   unit.request(request);
   unit.submit(true);
@@ -261,7 +294,7 @@ void LaneDeviceStates::on_update(const hop::StreamAppend& append) {
         mqtt::gateway_time(append.message.message->view().properties, stamp.received_at);
     if (append.repeat == Repeat::none && dated == 0) {
       draft.state.merge(*update, context_.wall, StateSection::Order::always_wins);
-      observe_request(draft, *update);
+      observe_request(draft, *update, true);
     } else {  // It may have waited while newer values came.
       const auto [at, order] = place_message(draft.state, append, dated);
       if (runs_.merge(draft.lane, draft.device, draft.state, *update, at, order) &&

@@ -77,7 +77,7 @@ class LaneDeviceStates {
     DeviceState state;
     Bytes old_delta;
     bool is_unreadable = false;  // Set if the stored row cannot be decoded; check() then fails.
-    std::optional<DeviceWatch> watch{};  // Set by observe(), and stored by write().
+    std::optional<WatchDraft> watch{};  // Set by observe(), and stored by write().
   };
 
   static Draft decode(LaneState& lane, BytesView device, const Bytes* row);
@@ -87,11 +87,13 @@ class LaneDeviceStates {
   // Call after each merge that has changed reported values, so that alerts and trips see them.
   void observe(Draft& draft, const SampleNote& sample);
   // The same for a request that was made just now, and may have no reported values.
-  void observe_request(Draft& draft, const StateUpdate& update);
-  const LaneAlerts& alerts() const { return alerts_; }
+  void observe_request(Draft& draft, const StateUpdate& update, bool is_from_device);
+  LaneAlerts& alerts() { return alerts_; }
   void write(Draft& draft, UnitDraft& unit);
   // Writes only which values are fit for guards.
   void write_fitness(const Draft& draft, UnitDraft& unit);
+  // Writes only what alerts and trips have noted.
+  void write_watch(Draft& draft, UnitDraft& unit);
   // Call when the document is deleted. Deletes the rows that belong to it.
   void erase_companions(const Draft& draft, UnitDraft& unit);
   // Writes, and reports the change to the device protocols.
@@ -105,8 +107,10 @@ class LaneDeviceStates {
   void acknowledge(const hop::StreamAppend& append, UnitDraft& unit);
 
  private:
-  void keep_last_fix(const Draft& draft, UnitDraft& unit);
-  void forget_last_fix(const Draft& draft, UnitDraft& unit);
+  void write_fixes(const Draft& draft, UnitDraft& unit);
+  void forget_fixes(const Draft& draft, UnitDraft& unit);
+  // An empty value deletes the row.
+  void put_if_changed(const Draft& draft, DeviceRowKind kind, Bytes value, UnitDraft& unit);
   void publish_delta(BytesView device, const DeviceState& state, BytesView delta);
   void reject(const hop::StreamAppend& append, const Verdict& verdict);
 

@@ -1,7 +1,7 @@
 // broker/fleet/lane/lane_tags.cpp
 #include "broker/fleet/lane/lane_tags.hpp"
 
-#include "broker/fleet/lane/lane_presence.hpp"
+#include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "broker/session/leader/lane_shard.hpp"
 #include "storage/tables/schema.hpp"
@@ -39,14 +39,14 @@ TagVerdict decide_tags(LaneShard& lanes, LaneState& lane, const LanePresence& pr
 
 }  // namespace
 
-TagVerdict change_lane_tags(LaneShard& lanes, const LanePresence& presence, const TagBatch& batch,
+TagVerdict change_lane_tags(LaneShard& lanes, LaneFleet& fleet, const TagBatch& batch,
                             std::uint64_t request) {
   const Bytes& first = batch.changes.front().device;
   if (!lanes.decides(first, request)) return {};
   LaneContext& context = lanes.context();
   LaneState& lane = context.led(cluster::lane_of(first));
   std::vector<Bytes> encoded;
-  TagVerdict verdict = decide_tags(lanes, lane, presence, batch, encoded);
+  TagVerdict verdict = decide_tags(lanes, lane, fleet.presence(), batch, encoded);
   const bool can_store = context.room.sessions && context.settings.cluster.supports(Feature::tags);
   if (!can_store || verdict.status != 200 || batch.is_dry_run) {
     context.output.answered.push_back({request, !can_store});
@@ -56,8 +56,12 @@ TagVerdict change_lane_tags(LaneShard& lanes, const LanePresence& presence, cons
   UnitDraft unit{context.units};
   // An unchanged row is written too, because the write that it equals may still fail.
   for (std::size_t i = 0; i < encoded.size(); ++i) {
-    lanes.parts().rows.put(lane, {DeviceRowKind::tags, batch.changes[i].device},
-                           std::move(encoded[i]), unit);
+    DeviceRows& rows = lanes.parts().rows;
+    const DeviceRowName name{DeviceRowKind::tags, batch.changes[i].device};
+    const DeviceTags before = decode_tags(rows.latest(lane, name));
+    rows.put(lane, name, std::move(encoded[i]), unit);
+    if (before != decode_tags(rows.latest(lane, name)))
+      fleet.alerts().on_tags_changed(lane, name.id, before, unit);
   }
   unit.request(request);
   unit.submit(true);

@@ -9,7 +9,7 @@
 
 namespace naru::broker {
 
-class LanePresence;
+class LaneFleet;
 class LaneShard;
 
 struct TagBatch {
@@ -30,7 +30,7 @@ struct TagVerdict {
 
 // Commits all changes or none, and completes `request` in every case. The verdict counts only if
 // the request succeeds.
-TagVerdict change_lane_tags(LaneShard& lanes, const LanePresence& presence, const TagBatch& batch,
+TagVerdict change_lane_tags(LaneShard& lanes, LaneFleet& fleet, const TagBatch& batch,
                             std::uint64_t request);
 
 }  // namespace naru::broker

@@ -71,7 +71,7 @@ LaneTelemetry::OpenDocuments::iterator LaneTelemetry::open(BytesView device) {
 std::optional<LaneDeviceStates::Verdict> LaneTelemetry::merge_samples(
     OpenDocument& document, const hop::StreamAppend& append, const Report& report) {
   DeviceState& state = document.draft.state;
-  std::optional<DeviceWatch>& watch = document.draft.watch;
+  std::optional<WatchDraft>& watch = document.draft.watch;
   if (!watch && states_.alerts().is_enabled())
     watch = states_.alerts().load(document.draft.lane, append.key);
   const WallMillis newest =
@@ -81,16 +81,22 @@ std::optional<LaneDeviceStates::Verdict> LaneTelemetry::merge_samples(
     before.emplace(document.draft);
   const GuardRuns& runs = states_.runs();
   bool is_changed = false;
-  std::optional<WallMillis> unobserved;
+  std::optional<SampleNote> unobserved;
   for (std::size_t i = 0; i < report.samples.size(); ++i) {
     const Report::Sample& each = report.samples[i];
     const auto [at, order] = place_message(state, append, each.measured_at());
+    SampleNote note = describe_sample(append, at, each.update.evidence);
+    note.batch_ms = report.span_ms();
+    if (watch)
+      states_.alerts().prepare(document.draft.lane, append.key, state, each.update.reported, note,
+                               *watch);
     if (runs.merge(document.draft.lane, append.key, state, each.update, at, order)) {
       is_changed = true;
-      unobserved = at;
+      unobserved = note;
     }
-    if (watch && unobserved && watch->counts_sample(report, i, *unobserved <= newest)) {
-      states_.observe(document.draft, describe_sample(append, *unobserved, each.update.evidence));
+    if (watch && unobserved &&
+        watch->watch.counts_sample(report, i, unobserved->stamp.at <= newest)) {
+      states_.observe(document.draft, *unobserved);
       unobserved.reset();
     }
     document.bytes += each.bytes;
@@ -106,6 +112,8 @@ std::optional<LaneDeviceStates::Verdict> LaneTelemetry::merge_samples(
     }
   }
   if (is_changed) ++document.changes;
+  if (!is_changed && report.has_values() && !append.message.message->view().is_will())
+    states_.observe(document.draft, {{context_.wall}, SampleNote::Kind::ignored});
   if (!is_changed)
     ++(report.has_values() ? context_.counters.late_reports : context_.counters.empty_reports);
   if (is_clock_reset(report.samples.front().measured_at(), state.reported)) {
@@ -154,7 +162,7 @@ LaneTelemetry::MergeResult LaneTelemetry::merge(const hop::StreamAppend& append,
   if (append.reply.number != 0) document->second.replies.push_back(append.reply);
   // A new document must count towards max_devices before the next one is checked.
   if (draft.state.version == 0 || draft.state.delta_json() != draft.old_delta ||
-      states_.is_watched(append.key) || (draft.watch && !draft.watch->events.empty()))
+      states_.is_watched(append.key) || (draft.watch && !draft.watch->watch.events.empty()))
     write(document);
   return {};
 }
@@ -168,6 +176,7 @@ void LaneTelemetry::write(OpenDocuments::iterator document) {
     states_.write_and_announce(draft, unit);
   } else if (!draft.is_unreadable) {
     states_.write_fitness(draft, unit);
+    if (draft.state.version != 0) states_.write_watch(draft, unit);
   }
   for (const ReplyTo& reply : replies) unit.reply(reply);
   if (unit.empty()) return unit.join(nullptr);

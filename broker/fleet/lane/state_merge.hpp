@@ -43,9 +43,10 @@ inline SampleNote describe_sample(const hop::StreamAppend& append, WallMillis at
                                   const Evidence& evidence) {
   const storage::MessageView& view = append.message.message->view();
   return {{at, view.stamp.epoch, view.stamp.publish},
-          view.is_will(),
+          view.is_will() ? SampleNote::Kind::will : SampleNote::Kind::report,
           append.repeat != Repeat::none,
-          evidence.may_be_repeat};
+          evidence.may_be_repeat,
+          evidence.source == TimeSource::device_clock};
 }
 
 }  // namespace naru::broker

@@ -28,7 +28,7 @@ class RecentArrivals {
   // Adds a stream record under the rule that its note names.
   void add_record(cluster::LaneId lane, const storage::Origin& origin, BytesView stream,
                   std::uint64_t offset, BytesView note_text) {
-    add({lane, origin, Bytes{stream}, Bytes{parse_note_text(note_text).rule}, offset});
+    add({lane, origin, Bytes{stream}, Bytes{parse_note_text(note_text).source}, offset});
   }
 
   std::vector<Arrived> of_lane(cluster::LaneId lane) const {

@@ -30,7 +30,7 @@ LaneStreams::Name LaneStreams::name_of(const storage::Origin& origin, LaneId lan
 
 // Answers it, too.
 bool LaneStreams::has_arrived(LaneState& lane, const hop::StreamAppend& append) {
-  const BytesView rule = parse_note_text(append.note_text).rule;
+  const BytesView rule = parse_note_text(append.note_text).source;
   const std::uint64_t* const offset = arrived_.find(
       name_of(append.message.message->view().origin, lane.lane(), append.stream, rule));
   if (offset == nullptr) return false;
@@ -50,7 +50,7 @@ bool LaneStreams::has_arrived(LaneState& lane, const hop::StreamAppend& append) 
 // It may come again, and its offset is given to another one.
 void LaneStreams::failed(const storage::Record& record, const MessageRef& message) {
   const auto& body = std::get<StreamAppended>(record.body);
-  const BytesView rule = parse_note_text(body.row.note_text).rule;
+  const BytesView rule = parse_note_text(body.row.note_text).source;
   arrived_.erase(name_of(message->view().origin, record.head.lane, body.stream, rule));
 }
 
@@ -95,7 +95,7 @@ void LaneStreams::reject_key(hop::StreamAppend append) {
 
 void LaneStreams::to_dead_letters(hop::StreamAppend append, StreamNote note, BytesView text) {
   append.note = static_cast<std::uint8_t>(note);
-  append.note_text = Bytes{parse_note_text(append.note_text).rule}.append(": ").append(text);
+  append.note_text = Bytes{parse_note_text(append.note_text).source}.append(": ").append(text);
   append.stream = dead_letter_stream;
   append.key = Bytes{append.message.message->view().sender};
   ++context_.counters.dead_letters;
@@ -111,7 +111,7 @@ void LaneStreams::to_dead_letters(hop::StreamAppend append, StreamNote note, Byt
 void LaneStreams::on(hop::StreamAppend& append) {
   LaneState& lane = context_.led(append.lane);
   const MessageRef& message = append.message.message;
-  const BytesView rule = parse_note_text(append.note_text).rule;
+  const BytesView rule = parse_note_text(append.note_text).source;
   const bool is_owed = append.repeat == Repeat::owed;
   if (is_owed && lane.has_seen({message->view().origin, append.stream, Bytes{rule}})) {
     ++context_.counters.repeated;

@@ -24,9 +24,7 @@ bool answers_appends(const PendingUnit& unit) {
         std::holds_alternative<StatesCompacted>(body))
       return true;
     const std::optional<DeviceRowName> row = device_row_name(body);
-    return row &&
-           (row->kind == DeviceRowKind::state || row->kind == DeviceRowKind::alerts ||
-            row->kind == DeviceRowKind::trips || row->kind == DeviceRowKind::measurement_times);
+    return row && follows_reports(row->kind);
   };
   return unit.request == 0 && !unit.records.empty() &&
          std::ranges::all_of(unit.records, is_of_append);

@@ -123,6 +123,12 @@ void DeviceTable::erase_if_empty(Devices::iterator device) {
   if (presence.empty() && state.empty() && other_rows == 0 && !has_client) devices_.erase(device);
 }
 
+const DeviceTable::Rows& DeviceTable::rows_of(DeviceRowKind kind) const {
+  static const Rows none;
+  const auto found = others_.find(kind);
+  return found != others_.end() ? found->second : none;
+}
+
 std::size_t DeviceTable::count(DeviceRowKind kind) const {
   if (kind == DeviceRowKind::presence) return presence_rows_;
   if (kind == DeviceRowKind::state) return state_rows_;

@@ -34,6 +34,7 @@ class DeviceTable {
     std::size_t state_bytes = 0;  // Of the states that have changes.
   };
   using Devices = std::map<Bytes, Device, std::less<>>;
+  using Rows = std::map<Bytes, Bytes, std::less<>>;  // By id.
 
   // Returns null if there is no such row. The row's next change invalidates the pointer.
   const Bytes* find(DeviceRowName name) const;
@@ -51,6 +52,8 @@ class DeviceTable {
 
   const Devices& devices() const { return devices_; }
   std::size_t count(DeviceRowKind kind) const;
+  // REQUIRES: the kind is neither presence nor state.
+  const Rows& rows_of(DeviceRowKind kind) const;
   // Returns the names of the device's shadows or commands that have a row of this kind.
   std::vector<BytesView> names_under(DeviceRowKind kind, BytesView device) const;
 
@@ -77,7 +80,7 @@ class DeviceTable {
 
   Devices devices_;
   std::size_t presence_rows_ = 0, state_rows_ = 0;
-  std::map<DeviceRowKind, std::map<Bytes, Bytes, std::less<>>> others_;  // By kind and id.
+  std::map<DeviceRowKind, Rows> others_;
   ChangeLog log_;
   std::vector<storage::StatesChanged> deferred_;
   std::size_t deferred_bytes_ = 0;

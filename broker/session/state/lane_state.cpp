@@ -22,7 +22,7 @@ Origin origin_of(const OriginForgotten& record) {
   return {record.node, record.incarnation, record.shard, record.number};
 }
 
-Bytes rule_of(const StreamRow& row) { return Bytes{parse_note_text(row.note_text).rule}; }
+Bytes rule_of(const StreamRow& row) { return Bytes{parse_note_text(row.note_text).source}; }
 
 bool Seen::operator<(const Seen& other) const {
   if (!(origin == other.origin)) return OriginLess{}(origin, other.origin);

@@ -90,7 +90,7 @@ def test_bad_definitions_are_refused(start_broker):
         ("zones/z", {"geojson": square(), "margin_m": -1}, 400, "margin_m"),
         ("zones/z", {"geojson": {"type": "Polygon"}}, 400, "coordinates"),
         ("zones/a%2Fb", {"geojson": square()}, 400, "name"),
-        ("zones/z", {"geojson": square(name="x" * 950_000)}, 413, "900 KiB"),
+        ("zones/z", {"geojson": [square(name="x" * 250)] * 4000}, 413, "150,000 points"),
     ]:
         assert cause in api.put(f"/v1/{path}", body).error(status), path
     assert api.get("/v1/alerts").expect()["alerts"] == [{"name": "low", "source": "file", **LOW}]

@@ -116,17 +116,20 @@ def test_thinning_keeps_peaks_and_a_response_fits_between_nodes(broker, join):
 
 def test_the_track_in_each_format(broker, join):
     upload(join(broker), "a<&b", [{"t": T0 + 2000, "y": 51.5, "x": -0.00001},
-                                  {"t": T0 + 1000, "y": 0, "x": 0}, {"t": T0, "y": 50, "x": 10}])
+                                  {"t": T0 + 1000, "y": 0, "x": 0},
+                                  {"t": T0, "y": 51.5, "x": 0.001}])
     api, path = client_of(broker, "viewer"), "/v1/devices/a%3C%26b/track"
     feature = api.get(path).expect()
-    assert feature["geometry"] == {"type": "LineString", "coordinates": [[10, 50], [-1e-5, 51.5]]}
+    assert feature["geometry"] == {"type": "LineString",
+                                   "coordinates": [[0.001, 51.5], [-1e-5, 51.5]]}
     assert feature["properties"]["times"] == [T0, T0 + 2000]
     gpx = ElementTree.fromstring(api.get(path + "?format=gpx").body)
     assert gpx.findtext(".//{*}name") == "a<&b"
     assert [each.attrib for each in gpx.findall(".//{*}trkpt")] == [
-        {"lat": "50", "lon": "10"}, {"lat": "51.5", "lon": "-0.00001"}]
+        {"lat": "51.5", "lon": "0.001"}, {"lat": "51.5", "lon": "-0.00001"}]
     assert printed(broker, "devices", "track", "a<&b", "--format", "csv").split() == [
-        "time,lat,lon", "2026-01-01T09:00:00.000Z,50,10", "2026-01-01T09:00:02.000Z,51.5,-0.00001"]
+        "time,lat,lon", "2026-01-01T09:00:00.000Z,51.5,0.001",
+        "2026-01-01T09:00:02.000Z,51.5,-0.00001"]
 
 
 def drive(client, car):

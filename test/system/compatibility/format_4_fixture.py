@@ -1,5 +1,5 @@
 """Writes the fixtures of format version 4: senders, a guard with a duration, a token with a range
-of time, the times of derived values, and definitions in rows of their own.
+of time, the times of derived values, definitions in rows of their own, and a trip with a gap.
 
 Run it as replicated_fixture.py is run.
 """
@@ -21,10 +21,37 @@ FORMAT_4_STEM = STEM.with_name("format_4")
 TIMED_GUARD = {**WAITING_GUARD, "for_s": 1}
 RANGE = {"from": 1_700_000_000_000, "to": 4_000_000_000_000}
 SPEED = 77.125
+TIMED_RULE = {"from": "timed/+", "to": "$state", "key": "${topic[1]}", "time": "at"}
+
+
+def drive_van(client, second, pace, lat):
+    values = {"at": 1_767_258_000 + second, "pace": pace, "lat": lat, "lon": 8}
+    assert client.publish("timed/van", json.dumps(values), 1).code == 0
+
+
+def write_trip(node):
+    """Leaves an open trip, a gap before it, earlier tags and a fix that is out of reach."""
+    change(node, "PUT", "rules/timed", TIMED_RULE)
+    change(node, "PUT", "trips/van", {"begin": "pace > 0", "speed": "pace", "tags": "rental",
+                                      "match": "van"})
+    with contextlib.closing(connect(node, "van")) as van:
+        change(node, "PATCH", "devices/van/tags", {"tags": {"rental": "first"}})
+        drive_van(van, 0, 0, 50)
+        change(node, "PATCH", "devices/van/tags", {"tags": {"rental": "second"}})
+        drive_van(van, 600, 30, 50.01)
+        drive_van(van, 602, 30, 10)
+
+
+def use_trip(node, join):
+    assert node.get("/v1/devices/van")["position"]["lat"] == 50.01
+    drive_van(join(node), 300, 30, 49.99)
+    status, trip = node.api("POST", "/v1/devices/van/trips/van/end")
+    assert (status, trip["distance_m"], trip["tags"]) == (200, 3336, {"rental": "first"})
 
 
 def write_format_4(node):
     await_format([node], 4)
+    write_trip(node)
     change(node, "PUT", "alerts/fast", {"when": "speed > 50", "for": "1s"})
     with contextlib.closing(take_commands(connect(node, "car"))) as car:
         publish_report(car, {"speed": SPEED})
@@ -39,6 +66,7 @@ def write_format_4(node):
 
 
 def use_format_4(node, join):
+    use_trip(node, join)
     (token,) = node.get("/v1/tokens")["tokens"]
     assert RANGE.items() <= token.items()
     (command,) = node.get("/v1/commands?sender=token:renter")["commands"]

@@ -65,6 +65,8 @@ std::string explain_verdict(const RuleVerdict& verdict) {
     if (!text.empty()) why += (why.empty() ? "" : "; ") + text;
   };
   add(verdict.skipped);
+  if (!verdict.other_keys.empty())
+    add("the first of " + std::to_string(verdict.other_keys.size() + 1) + " keys");
   add(verdict.findings.lookup_miss);
   add(verdict.findings.odd_field);
   if (verdict.findings.unknown_fields != 0)

@@ -13,7 +13,7 @@ namespace naru::tools {
 namespace {
 
 struct AlertOptions {
-  std::string alert, device;
+  std::string alert, trip, device;
   std::map<std::string, std::string> definition, trial;  // By JSON field; empty if not given.
 };
 
@@ -37,6 +37,28 @@ Outcome acknowledge_alert(ControlClient& broker, bool json, const AlertOptions& 
                            percent_encode(options.alert) + "/acknowledge"});
   if (!alert) return alert.error();
   print_object(*alert, json);
+  return ExitCode::done;
+}
+
+Outcome list_open_trips(ControlClient& broker, bool json, const AlertOptions& options) {
+  std::string path = "/v1/open-trips?";
+  if (!options.trip.empty()) path += "trip=" + percent_encode(options.trip) + "&";
+  if (!options.device.empty()) path += "device=" + percent_encode(options.device) + "&";
+  return print_pages(broker, {.path = path, .name = "trips"},
+                     {{"DEVICE", "device"},
+                      {"TRIP", "trip"},
+                      {"STARTED", "started_at"},
+                      {"METRES", "distance_m"},
+                      {"TAGS", "tags"}},
+                     json);
+}
+
+Outcome end_open_trip(ControlClient& broker, bool json, const AlertOptions& options) {
+  const auto trip = broker.call({.method = "POST",
+                                 .path = "/v1/devices/" + percent_encode(options.device) +
+                                         "/trips/" + percent_encode(options.trip) + "/end"});
+  if (!trip) return trip.error();
+  print_object(*trip, json);
   return ExitCode::done;
 }
 
@@ -105,7 +127,9 @@ void add_alert_operations(CLI::App& group, Invocation& invocation) {
       {"try", "Show the events that an alert would have had on stored records",
        "alert try --when 'battery < 20' --from -6h", with_options(try_alert, options)});
   for (const auto& [key, help] : alert_flags) {
-    trial.add_option(std::string{"--"} + key, options->definition[key], help)->check(refuse_empty);
+    std::string flag = std::string{"--"} + key;
+    std::ranges::replace(flag, '_', '-');
+    trial.add_option(flag, options->definition[key], help)->check(refuse_empty);
   }
   constexpr AlertFlag scope_flags[] = {
       {"stream", "Stream to read (default: one whose messages also feed the state)"},
@@ -115,6 +139,23 @@ void add_alert_operations(CLI::App& group, Invocation& invocation) {
   for (const auto& [key, help] : scope_flags) {
     trial.add_option(std::string{"--"} + key, options->trial[key], help)->check(refuse_empty);
   }
+}
+
+void add_trip_operations(CLI::App& group, Invocation& invocation) {
+  const auto options = std::make_shared<AlertOptions>();
+  CLI::App& open =
+      add_api_command(group, invocation,
+                      {"open", "List the trips that are in progress", "trip open --device car-0001",
+                       with_options(list_open_trips, options)});
+  open.add_option("--trip", options->trip, "List only this kind of trip")->check(refuse_empty);
+  open.add_option("--device", options->device, "List only this device")->check(refuse_empty);
+
+  CLI::App& end =
+      add_api_command(group, invocation,
+                      {"end", "End a trip that is in progress, and print its record",
+                       "trip end car-0001 drive", with_options(end_open_trip, options)});
+  add_required(end, "device", options->device, "Id of the device");
+  add_required(end, "trip", options->trip, "Name of the trip");
 }
 
 }  // namespace naru::tools

@@ -1,6 +1,7 @@
 // tools/naru/manage/alert_commands.hpp
 //
-// `naru alert open`, `ack` and `try`. Runs on the one thread of naru.
+// `naru alert open`, `ack` and `try`, and `naru trip open` and `end`. Runs on the one thread of
+// naru.
 #pragma once
 
 #include "tools/naru/cli/api_command.hpp"
@@ -18,8 +19,11 @@ inline constexpr AlertFlag alert_flags[] = {
     {"for", "How long --when must hold, such as 30s"},
     {"silent", "Raise it for a device that has not reported for this long"},
     {"signal", "With --silent: count only the reports of this field"},
+    {"tags", "Keys of the tags that each event carries, such as rental,plate"},
+    {"each_feature", "With in_zone(): true raises it anew in each named feature"},
     {"match", "Pattern of device ids, such as 'van-*'"}};
 
 void add_alert_operations(CLI::App& group, Invocation& invocation);
+void add_trip_operations(CLI::App& group, Invocation& invocation);
 
 }  // namespace naru::tools

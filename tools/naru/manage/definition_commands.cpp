@@ -60,6 +60,7 @@ Outcome send_definition(ControlClient& broker, bool json, const DefinitionOption
   const char* const outcome = answer->contains("deleted") ? " is deleted\n" : " is in force\n";
   print_answer(*answer, json, options.noun + " " + printable(options.name) + outcome);
   if (loss) print_error(loss->done);
+  print_warnings(*answer);
   warn_of_unreached_nodes(*answer);
   return ExitCode::done;
 }
@@ -137,6 +138,7 @@ Outcome show_definition(ControlClient& broker, bool json, const DefinitionOption
 void print_problems(const Json& definitions) {
   for (const Json& each : definitions) {
     if (each.contains("problem")) print_error(member_cell(each, "problem"));
+    print_warnings(each);
   }
 }
 
@@ -287,13 +289,17 @@ void add_alert_command(CLI::App& app, Invocation& invocation) {
 }
 
 void add_trip_command(CLI::App& app, Invocation& invocation) {
-  CLI::App& group = add_command_group(app, "trip", "Define when trips begin and end", "trip list");
+  CLI::App& group =
+      add_command_group(app, "trip", "Define trips, and list or end the open ones", "trip list");
   const DefinitionCommands trips = commands_under(group, invocation, "trips", "trip");
   trips.add_set("Create or replace a trip definition on all nodes",
                 "trip set drive --begin 'speed > 0' --for 5m",
                 {{"begin", "Condition on the device's state that begins a trip", true},
                  {"end", "Condition that ends it (default: the negation of --begin)"},
                  {"for", "How long --end must hold, such as 5m"},
+                 {"silent", "End it after this long without reports or a fix (default: 15m)"},
+                 {"odometer", "Expression for the odometer, in metres"},
+                 {"tags", "Keys of the tags that each trip carries, such as rental"},
                  {"speed", "Expression for the top speed (default: speed)"},
                  {"match", "Pattern of device ids, such as 'van-*'"}});
   trips.add("list", "List the trip definitions", "trip list", list_in_force);
@@ -301,6 +307,7 @@ void add_trip_command(CLI::App& app, Invocation& invocation) {
             show_definition);
   trips.add("delete", "Delete a trip definition that was made through the API", "trip delete drive",
             delete_definition);
+  add_trip_operations(group, invocation);
 }
 
 void add_zone_command(CLI::App& app, Invocation& invocation) {
@@ -309,7 +316,7 @@ void add_zone_command(CLI::App& app, Invocation& invocation) {
   const DefinitionCommands zones = commands_under(group, invocation, "zones", "zone");
   zones.add_set("Create or replace a zone on all nodes",
                 "zone set depot --file depot.geojson --margin 30",
-                {{"file", "Local GeoJSON file to send", true},
+                {{"file", "Local GeoJSON, GBFS or MDS file to send", true},
                  {"margin", "Margin against the drift of positions, in metres"}},
                 set_zone);
   zones.add("list", "List the zones", "zone list", list_in_force);
@@ -345,6 +352,8 @@ void add_definition_commands(CLI::App& app, Invocation& invocation) {
        {"split", "Array whose elements become records"},
        {"each_where", "Condition that an element must satisfy"},
        {"each_select", "Fields of an element's record; may be repeated", false, true},
+       {"each_key", "Template of each element's key, for a message with many devices"},
+       {"transient", "With $state: fields that are true of one message only"},
        {"pace", "Interval between split records"},
        {"payload", "json, cbor, msgpack, raw or protobuf"},
        {"compression", "none, auto, gzip, zstd, lz4 or snappy"},

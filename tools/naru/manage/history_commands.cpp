@@ -3,6 +3,7 @@
 // `naru devices history`, `track`, `events` and `trips`.
 #include <CLI/CLI.hpp>
 
+#include "broker/text/date_alone.hpp"
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
@@ -13,11 +14,13 @@ namespace naru::tools {
 namespace {
 
 constexpr Millis history_time{60'000};
+constexpr const char* thinned_notice =
+    "the result is thinned; for every point, raise --points or choose a shorter range of time";
 
 struct HistoryOptions {
   std::string device, from, to, signals, stream;
   std::string order = "asc", format = "geojson";
-  std::uint64_t points = 1'000;
+  std::optional<std::uint64_t> points;
   bool is_exhaustive = false;
 };
 
@@ -25,18 +28,24 @@ struct HistoryOptions {
 Result<std::string> history_path(const HistoryOptions& options, const char* route) {
   std::string path = "/v1/devices/" + percent_encode(options.device) + "/" + route + "?";
   const WallMillis now = SystemClock{}.wall();
+  const bool is_one_day = options.from == options.to && broker::is_date_alone(options.to);
   for (const auto& [name, text] : {std::pair{"from=", options.from}, {"to=", options.to}}) {
     if (text.empty()) continue;
-    const auto time = time_parameter(text, now);
+    const auto time =
+        time_parameter(is_one_day && name[0] == 't' ? text + "T23:59:59.999" : text, now);
     if (!time) return time.error();
     path.append(name).append(*time).append("&");
   }
+  if (!is_one_day && broker::is_date_alone(options.to))
+    print_error("--to: a date alone means 00:00 UTC, so that day is left out; add a time of day");
+  if (options.points) path += "points=" + std::to_string(*options.points) + "&";
   if (!options.stream.empty()) path += "stream=" + percent_encode(options.stream) + "&";
   if (options.is_exhaustive) path += "exhaustive=true&";
   return path;
 }
 
 Outcome outcome_of_history(const Json& answer) {
+  if (find_member(answer, "thinned") == Json(true)) print_error(thinned_notice);
   if (find_member(answer, "truncated") != Json(true)) return ExitCode::done;
   print_error("the result is incomplete; choose a shorter range of time, or fewer signals");
   return ExitCode::not_done;
@@ -45,7 +54,7 @@ Outcome outcome_of_history(const Json& answer) {
 Outcome print_signal_history(ControlClient& broker, bool json, const HistoryOptions& options) {
   auto path = history_path(options, "history");
   if (!path) return path.error();
-  *path += "points=" + std::to_string(options.points) + "&order=" + options.order;
+  *path += "order=" + options.order;
   if (!options.signals.empty()) *path += "&signals=" + percent_encode(options.signals);
   const auto answer = broker.call({.path = *path, .limit = history_time});
   if (!answer) return answer.error();
@@ -73,10 +82,12 @@ Outcome print_device_track(ControlClient& broker, bool json, const HistoryOption
     return Error{Errc::invalid, "--json cannot be used with --format " + options.format};
   auto path = history_path(options, "track");
   if (!path) return path.error();
-  *path += "points=" + std::to_string(options.points) + "&format=" + options.format;
+  *path += "format=" + options.format;
   const auto text = broker.text({.path = *path, .limit = history_time});
   if (!text) return text.error();
   print(text->ends_with('\n') ? *text : *text + '\n');
+  if (text->starts_with("time,lat,lon,thinned") || text->find("</name><desc>thinned") != text->npos)
+    print_error(thinned_notice);
   return outcome_of_history(find_member(read_json(*text).value_or(Json::object()), "properties"));
 }
 
@@ -88,9 +99,14 @@ Outcome print_device_log(ControlClient& broker, bool json, const HistoryOptions&
 }
 
 Outcome print_device_events(ControlClient& broker, bool json, const HistoryOptions& options) {
-  return print_device_log(
-      broker, json, options, "events",
-      {{"TIME", "at"}, {"ALERT", "alert"}, {"EVENT", "event"}, {"VALUES", "values"}});
+  return print_device_log(broker, json, options, "events",
+                          {{"TIME", "at"},
+                           {"ALERT", "alert"},
+                           {"EVENT", "event"},
+                           {"VALUES", "values"},
+                           {"FEATURE", "feature"},
+                           {"LATE", "late"},
+                           {"TAGS", "tags"}});
 }
 
 Outcome print_device_trips(ControlClient& broker, bool json, const HistoryOptions& options) {
@@ -99,7 +115,10 @@ Outcome print_device_trips(ControlClient& broker, bool json, const HistoryOption
                            {"ENDED", "ended_at"},
                            {"TRIP", "trip"},
                            {"METRES", "distance_m"},
-                           {"TOP SPEED", "top_speed"}});
+                           {"TOP SPEED", "top_speed"},
+                           {"REASON", "reason"},
+                           {"LATE", "late"},
+                           {"TAGS", "tags"}});
 }
 
 }  // namespace
@@ -128,8 +147,9 @@ void add_history_commands(CLI::App& app, Invocation& invocation) {
   track->add_option("--format", options->format, "Print this format (default: geojson)")
       ->check(CLI::IsMember({"geojson", "gpx", "csv"}));
   for (CLI::App* const command : {history, track}) {
-    command->add_option("--points", options->points,
-                        "Thin to this many points, from 2 to 10000 (default: 1000)");
+    command->add_option(
+        "--points", options->points,
+        "Thin to this many points, from 2 to 10000 (default: 1000; for GPX and CSV 10000)");
     command->add_option("--stream", options->stream, "Read only this stream")->check(refuse_empty);
     command->add_flag("--exhaustive", options->is_exhaustive,
                       "Search all later records for late uploads");

@@ -103,6 +103,35 @@ void describe_row(const broker::DeviceTags& row, Json& out) {
   for (const broker::DeviceTag& each : row.tags) tags[each.key] = text_or_base64(each.value);
 }
 
+void describe_row(const broker::FixDoubt& row, Json& out) { out["at"] = time_text(row.at); }
+
+void describe_row(const broker::TimelineRow& row, Json& out) {
+  out["usual_ms"] = row.usual_ms;
+  out["left_out"] = row.left_out.count;
+}
+
+void describe_row(const broker::GapsRow& row, Json& out) {
+  Json& gaps = out["gaps"] = Json::array();
+  for (const broker::Gap& each : row.gaps) {
+    gaps.push_back({{"from", time_text(each.reached)},
+                    {"to", time_text(each.to)},
+                    {"values", text_or_base64(broker::values_json(each.values.leaves()))}});
+  }
+}
+
+void describe_row(const broker::LateSamplesRow& row, Json& out) {
+  Json& times = out["samples"] = Json::array();
+  for (const broker::LateSample& each : row.samples) times.push_back(time_text(each.at));
+}
+
+void describe_row(const broker::TagHistory& row, Json& out) {
+  Json& periods = out["periods"] = Json::array();
+  for (const broker::TagHistory::Period& each : row.periods) {
+    Json& period = periods.emplace_back(Json{{"until", time_text(each.until)}});
+    describe_row(each.tags, period);
+  }
+}
+
 }  // namespace
 
 bool read_device_row(storage::DeviceRowName name, BytesView value, Json& out, About& about) {

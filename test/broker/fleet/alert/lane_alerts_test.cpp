@@ -163,10 +163,15 @@ TEST_CASE("an open alert follows its definition", "[alert]") {
   CHECK(bench.pass(1).empty());
   bench.define({{"a", "battery > 30"}, {"b", "battery > 95"}});
   CHECK(bench.pass(1) == "-");
-  CHECK(LaneAlerts::open_alerts(bench.lane(), device).at(0).name == "a");
+  Bytes names;
+  each_open_alerts(bench.lane().devices(), {}, [&](const Bytes&, std::vector<OpenAlert>& open) {
+    for (const OpenAlert& each : open) names += each.name;
+    return true;
+  });
+  CHECK(names == "a");
   bench.define({});
   CHECK(bench.pass(1) == "-");
-  CHECK(bench.lane().devices().count(DeviceRowKind::alerts) == 0);
+  CHECK(bench.lane().devices().count(DeviceRowKind::alert_state) == 0);
 }
 
 }  // namespace naru::broker::lane_alerts_test

@@ -2,43 +2,13 @@
 //
 // Goal: each change gives one event, at its time of measurement. Method: reports go through a
 // trial, with times in seconds.
-#include <catch2/catch.hpp>
-
-#include "broker/fleet/alert/alert_trial.hpp"
 #include "storage/tables/schema.hpp"
+#include "test/broker/fleet/alert/trial_drive.hpp"
 
 namespace naru::broker::watch_step_test {
 namespace {
 
-struct Drive {
-  explicit Drive(const std::vector<AlertDefinition>& alerts,
-                 const std::vector<TripDefinition>& trips = {})
-      : trial(AlertSet::compile(alerts, trips).value(), nullptr) {}
-
-  // The samples arrive together, as soon as the last one is measured.
-  void batch(const std::vector<std::pair<WallMillis, BytesView>>& samples) {
-    std::vector<BatchSample> timed;
-    for (const auto& [second, json] : samples) {
-      timed.push_back({{second * 1000, TimeSource::device_clock}, json});
-      now = std::max(now, second * 1000);
-    }
-    trial.add("car", Report::parse(encode_batch(timed), {ReportHead::Kind::batch}).value(), now);
-  }
-  void report(WallMillis second, BytesView json) { batch({{second, json}}); }
-  Bytes events() {
-    trial.finish(now + 1'000'000);
-    Bytes text;
-    for (const AlertEvent& each : trial.events()) {
-      text.append(text.empty() ? "" : " ")
-          .append(each.kind == AlertEvent::Kind::raised ? "+" : "-");
-      text.append(each.name).append("@").append(std::to_string(each.at / 1000));
-    }
-    return text;
-  }
-
-  AlertTrial trial;
-  WallMillis now = 0;
-};
+using trial_drive::Drive;
 
 constexpr BytesView low = R"({"battery":10})", high = R"({"battery":90})";
 
@@ -58,7 +28,7 @@ TEST_CASE("an alert ignores values between its conditions, and unknown ones", "[
         R"({"alert":"low","device":"car","event":"raised","at":1000,"values":{"battery":10}})");
 }
 
-TEST_CASE("late and repeated samples raise nothing", "[alert]") {
+TEST_CASE("late and repeated samples leave the present state alone", "[alert]") {
   Drive drive{{{"low", "battery < 20"}}};
   for (int i = 0; i < 2; ++i) drive.batch({{2, low}, {3, high}, {4, low}, {4, high}});
   drive.report(1, low);
@@ -107,28 +77,25 @@ TEST_CASE("silence of a device, of one signal, and in one state", "[alert]") {
   CHECK(drive.events() == "+gps@11 +any@18 -any@30 +any@40 +on@41");
 }
 
-TEST_CASE("a trip spans short stops and leaves out drift", "[alert]") {
-  Drive drive{{}, {{.name = "drive", .begin = "speed > 5", .for_ms = 60'000}}};
-  drive.batch({{1, R"({"speed":30,"lat":50,"lon":8})"},
-               {10, R"({"speed":0,"lat":50.01,"lon":8})"},
-               {20, R"({"speed":2,"lat":50.01,"lon":8.0003})"},
-               {30, R"({"speed":82.5,"lat":0,"lon":0})"},
-               {40, R"({"speed":0,"lat":50.02,"lon":8})"},
-               {50, R"({"speed":0,"lat":50.0202,"lon":8})"}});
-  REQUIRE(drive.events() == "-drive@40");
-  CHECK(drive.trial.events()[0].json ==
-        R"({"trip":"drive","device":"car","started_at":1000,"ended_at":40000,"start":{"lat":50,)"
-        R"("lon":8},"end":{"lat":50.02,"lon":8},"distance_m":2224,"top_speed":82.5})");
+TEST_CASE("a reported null is a value, as in a rule", "[alert]") {
+  Drive drive{{{"gear", "shift in ('D', 'R')"}, {"ajar", "shift != 'D' and door != 'shut'"}}};
+  drive.batch({{1, R"({"shift":"D"})"}, {2, R"({"shift":null})"}});
+  CHECK(drive.events() == "+gear@1 -gear@2");
 }
 
-TEST_CASE("a car that idles covers no distance", "[alert]") {
-  Drive drive{{}, {{"drive", "ignition"}}};
-  if (GENERATE(false, true)) drive.report(1, R"({"speed":0.3})");
-  drive.batch({{2, R"({"ignition":true,"lat":50,"lon":8})"},
-               {3, R"({"lat":50.0002})"},
-               {4, R"({"ignition":false,"lat":49.9998})"}});
-  REQUIRE(drive.events() == "-drive@4");
-  CHECK_THAT(drive.trial.events()[0].json, Catch::Contains(R"("distance_m":0,)"));
+TEST_CASE("a heartbeat is dated at its arrival, and restarts no timer", "[alert]") {
+  Drive drive{{{"low", "battery < 20"}, {.name = "long", .when = "battery < 20", .for_ms = 9'000}}};
+  drive.report(1, high);
+  for (drive.now = 100'000; drive.now < 120'000; drive.now += 2'000) drive.report(1, low);
+  CHECK(drive.trial.events().size() == 2);
+  CHECK(drive.events() == "+low@100 +long@109");
+}
+
+TEST_CASE("a timer waits for the batch that is due", "[alert]") {
+  Drive drive{{{.name = "low", .when = "battery < 20", .for_ms = 10'000}}};
+  drive.batch({{1, high}, {60, low}});
+  drive.batch({{61, high}, {120, high}});
+  CHECK(drive.events().empty());
 }
 
 TEST_CASE("a batch's events are bounded, and its last sample counts", "[alert]") {
@@ -153,7 +120,7 @@ TEST_CASE("values are read from an encoded row", "[alert]") {
                        std::to_string(lat) + "}}";
     state.merge(parse_state_update(json).value(), ++state.version, StateSection::Order::wins_ties);
     const Bytes row = storage::encode_row(state);
-    reading.read(*set, row, nullptr, state.version, hint);
+    reading.read(*set, row, {}, state.version, hint);
     CHECK(reading.field(0).value.raw == "2");
     CHECK(reading.field(1).value.raw == R"({"open":true})");
     CHECK(reading.field(2).value.raw == "true");

@@ -1,0 +1,32 @@
+// broker/fleet/alert/alert_step.hpp
+//
+// The steps of an alert.
+//
+//   closed --when is true--> pending --it has lasted--> open --clear is true--> closed
+//
+// Every alert starts closed, and a value holds until it is replaced.
+//
+// No IO. Any thread.
+#pragma once
+
+#include "broker/fleet/alert/definition_step.hpp"
+
+namespace naru::broker {
+
+// Raises the alert if its condition had lasted before the sample, or before now.
+void pass_alert_time(DefinitionStep& step);
+// REQUIRES: the step has a sample.
+void apply_to_alert(DefinitionStep& step);
+// Both of these for an alert with `silent`.
+void step_silence(DefinitionStep& step);
+
+// Returns the event of a change that no report has caused.
+AlertEvent forced_alert_event(BytesView alert, BytesView device, AlertEvent::Kind kind,
+                              WallMillis at, BytesView reason, bool is_late = false);
+inline AlertEvent forced_clear_event(const OpenAlert& alert, BytesView device, WallMillis now,
+                                     BytesView reason) {
+  return forced_alert_event(alert.name, device, AlertEvent::Kind::cleared,
+                            std::max(now, alert.raised_at), reason);
+}
+
+}  // namespace naru::broker

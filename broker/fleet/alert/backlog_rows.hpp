@@ -1,0 +1,103 @@
+// broker/fleet/alert/backlog_rows.hpp
+//
+// The rows that let late samples yield their trips and events. backlog_step.hpp says how.
+//
+// No IO. Values. Their fields are a stored format, of Feature::watch_details.
+#pragma once
+
+#include "broker/fleet/alert/device_watch.hpp"
+#include "broker/fleet/device/fix_filter.hpp"
+
+namespace naru::broker {
+
+// The late samples that have given no trip or event, although they might have.
+struct LeftOutSamples {
+  std::uint64_t count = 0;
+  WallMillis from = 0, to = 0;  // The earliest and the latest of their times.
+
+  void add(WallMillis at) {
+    from = count++ == 0 ? at : std::min(from, at);
+    to = std::max(to, at);
+  }
+  template <class Archive>
+  void fields(Archive& a) {
+    a(count, from, to);
+  }
+};
+
+// What each sample with a time of the device's clock needs to know. Small, and rarely written.
+struct TimelineRow {
+  std::uint64_t usual_ms = 0;      // The usual time between the device's samples; 0 at first.
+  std::uint32_t waiting_rows = 0;  // The number of its LateSamplesRows.
+  LeftOutSamples left_out;
+  MeasurementTimes erased;  // Samples of these times give no trips or events.
+
+  bool empty() const {
+    return usual_ms == 0 && waiting_rows == 0 && left_out.count == 0 && erased.empty();
+  }
+  template <class Archive>
+  void fields(Archive& a) {
+    a(usual_ms, waiting_rows, left_out, erased);
+  }
+};
+
+// A time without samples for some definitions, with their watch as it was at its start.
+struct Gap {
+  WallMillis reached = 0;  // The sample before the gap, and later the last one that has filled it.
+  WallMillis to = 0;       // The sample after the gap.
+  std::uint64_t step_ms = 0;  // A shorter pause is no gap.
+  std::vector<std::uint64_t> definitions;
+  bool is_filling = false;  // Set by its first late sample; cleared when nothing is left to report.
+
+  // As at `reached`. The values are only those that the definitions read.
+  StateSection values;
+  FixFilter fixes;
+  AlertState alerts;
+  TripState trips;
+  std::vector<AlertEvent> held;  // The changes of alerts that no later change has reversed yet.
+
+  // As at `to`.
+  StateLeaves last_sample;
+  std::vector<Bytes> open_alerts;
+  // The live trips that have counted the way to `to`, with what they had counted by then.
+  TripState joined;
+
+  bool contains(WallMillis at) const { return at > reached && at < to; }
+  template <class Archive>
+  void fields(Archive& a) {
+    a(reached, to, step_ms, definitions, is_filling, values, fixes.last, fixes.doubt, alerts, trips,
+      held, last_sample, open_alerts, joined);
+  }
+};
+
+struct GapsRow {
+  std::vector<Gap> gaps;
+
+  bool empty() const { return gaps.empty(); }
+  template <class Archive>
+  void fields(Archive& a) {
+    a(gaps);
+  }
+};
+
+struct LateSample {
+  WallMillis at = 0;
+  StateLeaves values;  // A patch.
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(at, values);
+  }
+};
+
+// Some of the late samples that wait for the end of their upload.
+struct LateSamplesRow {
+  std::vector<LateSample> samples;
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(samples);
+  }
+};
+
+}  // namespace naru::broker

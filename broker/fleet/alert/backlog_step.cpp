@@ -1,0 +1,250 @@
+// broker/fleet/alert/backlog_step.cpp
+#include "broker/fleet/alert/backlog_step.hpp"
+
+#include <map>
+#include <utility>
+
+#include "broker/fleet/alert/gap_filling.hpp"
+#include "broker/fleet/alert/watch_step.hpp"
+#include "storage/base/archive.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr std::uint64_t usual_ms_min = 2'000, step_ms_max = 300'000;
+constexpr std::size_t gaps_max = 4, gap_bytes_max = 8'192;
+constexpr WallMillis gap_age_max = 604'800'000;
+// How long an upload must pause before its samples run: if they follow the start of their gap, and
+// if older ones may still come.
+constexpr std::uint64_t wait_ms_in_order = 5'000, wait_ms_for_older = 30'000;
+constexpr std::uint64_t wait_ms_for_rest = 3'600'000;  // Of an upload that has broken off.
+
+// Returns the longest pause that is no gap.
+std::uint64_t step_ms_of(const TimelineRow& timeline) {
+  return std::min(std::max(timeline.usual_ms, usual_ms_min) * 3 / 2, step_ms_max);
+}
+
+// After the first pause it rises slowly, so that one gap does not hide the next.
+std::uint64_t usual_ms_after(const TimelineRow& timeline, std::uint64_t pause_ms) {
+  const std::uint64_t usual = std::max(timeline.usual_ms, usual_ms_min);
+  pause_ms = std::clamp(pause_ms, usual_ms_min, step_ms_max);
+  if (2 * pause_ms > 3 * usual)
+    return timeline.usual_ms == 0 ? pause_ms : std::min(pause_ms, 2 * usual);
+  return 3 * pause_ms < 2 * usual ? pause_ms : usual;
+}
+
+bool is_read_by(const AlertSet& set, const std::vector<std::uint64_t>& definitions,
+                BytesView path) {
+  return std::ranges::any_of(definitions, [&](std::uint64_t id) {
+    const CompiledDefinition* const each = set.find(id);
+    return each != nullptr && (set.is_input(*each, path) ||
+                               (each->is_trip && position_field(path) != PositionField::none));
+  });
+}
+
+StateLeaves values_read_by(const AlertSet& set, const std::vector<std::uint64_t>& definitions,
+                           StateLeaves values) {
+  std::erase_if(values,
+                [&](const StateLeaf& each) { return !is_read_by(set, definitions, each.path); });
+  return values;
+}
+
+WallMillis newest_input_time(const WatchContext& context, const CompiledDefinition& definition,
+                             const StateSection& reported) {
+  WallMillis newest = 0;
+  for (const StateLeaves* const list : {&reported.leaves(), &reported.removals()}) {
+    for (const StateLeaf& leaf : *list) {
+      if (leaf.at > newest && leaf.at <= context.wall + clock_tolerance &&
+          context.set.is_input(definition, leaf.path))
+        newest = leaf.at;
+    }
+  }
+  return newest;
+}
+
+template <class T>
+std::size_t encoded_bytes(const T& value) {
+  Bytes encoded;
+  encode_fields(value, encoded);
+  return encoded.size();
+}
+
+}  // namespace
+
+bool is_usual_sample(const TimelineRow& timeline, const ReplacedValues& replaced, WallMillis at) {
+  if (replaced.newest_at > at || replaced.oldest_at + step_ms_of(timeline) < at ||
+      timeline.erased.overlaps(at, at))
+    return false;
+  return replaced.newest_at == at || usual_ms_after(timeline, at - replaced.newest_at) ==
+                                         std::max(timeline.usual_ms, usual_ms_min);
+}
+
+void BacklogStep::before_merge(const DeviceState& state, const StateLeaves& values,
+                               const ReplacedValues& replaced, SampleNote& sample) {
+  const WallMillis at = sample.stamp.at;
+  TimelineRow& timeline = backlog_.timeline;
+  if (!backlog_.opened.empty() && backlog_.opened.front().to != at) keep_opened();
+  if (timeline.erased.overlaps(at, at)) {
+    sample.kind = SampleNote::Kind::ignored;
+    return;
+  }
+  const bool is_taken = take_late(values, at);
+  if (is_usual_sample(timeline, replaced, at)) return;
+  bool is_late = false;
+  std::map<WallMillis, std::vector<std::uint64_t>> paused;  // By the time of their last sample.
+  for (const auto* const list : {&context_.set.alerts(), &context_.set.trips()}) {
+    for (const CompiledDefinition& each : *list) {
+      const auto is_input = [&](const StateLeaf& leaf) {
+        return context_.set.is_input(each, leaf.path);
+      };
+      if (each.is_silence_alert() || !each.applies_to(context_.device) ||
+          std::ranges::none_of(values, is_input))
+        continue;
+      const WallMillis newest = newest_input_time(context_, each, state.reported);
+      is_late = is_late || newest > at;
+      if (newest + step_ms_of(timeline) < at) paused[newest].push_back(each.id);
+    }
+  }
+  if (is_late && !is_taken && !sample.is_in_doubt && !sample.is_duplicate) leave_out(at);
+  for (auto& [from, definitions] : paused) {
+    Gap& gap = backlog_.opened.emplace_back(snapshot(state, std::move(definitions), at));
+    gap.reached = from;
+    gap.last_sample = values_read_by(context_.set, gap.definitions, values);
+  }
+  if (replaced.newest_at == 0 || replaced.newest_at >= at) return;
+  const std::uint64_t usual = usual_ms_after(timeline, at - replaced.newest_at);
+  if (std::exchange(timeline.usual_ms, usual) != usual) backlog_.has_changed_timeline = true;
+}
+
+Gap BacklogStep::snapshot(const DeviceState& state, std::vector<std::uint64_t> definitions,
+                          WallMillis to) {
+  Gap gap;
+  gap.to = to;
+  gap.step_ms = step_ms_of(backlog_.timeline);
+  gap.definitions = std::move(definitions);
+  gap.values = state.reported;
+  gap.values.keep_only(
+      [&](BytesView path) { return is_read_by(context_.set, gap.definitions, path); });
+  gap.fixes = state.fixes;
+
+  // The live watch is about to report what the pause itself brings about.
+  DeviceWatch watch{live_.alerts, live_.trips};
+  WatchContext context = context_;
+  context.late_for = &gap.definitions;
+  reading_.read(context.set, gap.values, gap.fixes, to);
+  WatchStep{context, reading_, watch}.on_pause(to);
+  const auto keep_own = [&](auto& entries) {
+    std::erase_if(entries, [&](const auto& each) {
+      return std::ranges::count(gap.definitions, each.definition) == 0;
+    });
+    return std::move(entries);
+  };
+  gap.alerts.open = keep_own(watch.alerts.open);
+  gap.alerts.pending = keep_own(watch.alerts.pending);
+  gap.alerts.visits = keep_own(watch.alerts.visits);
+  gap.trips.open = keep_own(watch.trips.open);
+  gap.trips.parked = std::move(watch.trips.parked);
+  return gap;
+}
+
+void BacklogStep::keep_opened() {
+  for (Gap& gap : std::exchange(backlog_.opened, {})) {
+    const auto is_own = [&](const auto& each) {
+      return std::ranges::count(gap.definitions, each.definition) != 0;
+    };
+    for (const OpenAlert& alert : live_.alerts.open) {
+      if (is_own(alert)) gap.open_alerts.push_back(alert.name);
+    }
+    std::ranges::copy_if(live_.trips.open, std::back_inserter(gap.joined.open), is_own);
+    // A trip that the last sample has ended is recorded, with the straight way across the gap.
+    for (const OpenTrip& trip : gap.trips.open) {
+      if (live_.find_trip(trip.name) == nullptr) std::erase(gap.definitions, trip.definition);
+    }
+    for (const OpenTrip& trip : gap.joined.open) {
+      const bool is_known = std::ranges::count(gap.trips.open, trip.name, &OpenTrip::name) != 0;
+      if (trip.started_at < gap.to && !is_known) std::erase(gap.definitions, trip.definition);
+    }
+    if (gap.definitions.empty() || encoded_bytes(gap) > gap_bytes_max || !make_room(gap.to))
+      continue;
+    backlog_.row.gaps.push_back(std::move(gap));
+    backlog_.has_changed_gaps = true;
+  }
+}
+
+// A long gap is worth more than a short one, and a recent one more than an old one.
+bool BacklogStep::make_room(WallMillis newest) {
+  std::vector<Gap>& gaps = backlog_.row.gaps;
+  std::erase_if(
+      gaps, [&](const Gap& each) { return !each.is_filling && each.to + gap_age_max < newest; });
+  if (gaps.size() < gaps_max) return true;
+  const auto least = std::ranges::min_element(gaps, {}, [newest](const Gap& each) {
+    constexpr WallMillis length_max = 86'400'000;
+    const auto length = static_cast<double>(std::min(each.to - each.reached, length_max));
+    const auto age = static_cast<double>(newest - std::min(newest, each.to) + 1'000);
+    return std::pair{each.is_filling, length / age};
+  });
+  if (least->is_filling) return false;
+  gaps.erase(least);
+  return true;
+}
+
+bool BacklogStep::take_late(const StateLeaves& values, WallMillis at) {
+  std::vector<std::uint64_t> definitions;
+  bool is_in_order = false;
+  for (Gap& gap : backlog_.row.gaps) {
+    if (!gap.contains(at)) continue;
+    definitions.insert(definitions.end(), gap.definitions.begin(), gap.definitions.end());
+    is_in_order = is_in_order || at <= gap.reached + gap.step_ms;
+    if (!std::exchange(gap.is_filling, true)) backlog_.has_changed_gaps = true;
+  }
+  if (definitions.empty()) return false;
+  LateSample sample{at, values_read_by(context_.set, definitions, values)};
+  if (encoded_bytes(sample) > gap_bytes_max) return false;
+  const bool was_in_order = (!backlog_.waiting.empty() || backlog_.timeline.waiting_rows != 0) &&
+                            backlog_.due <= context_.uptime + wait_ms_in_order;
+  backlog_.due =
+      context_.uptime + (is_in_order || was_in_order ? wait_ms_in_order : wait_ms_for_older);
+  backlog_.waiting.push_back(std::move(sample));
+  return true;
+}
+
+void BacklogStep::leave_out(WallMillis at) {
+  backlog_.timeline.left_out.add(at);
+  backlog_.has_changed_timeline = true;
+}
+
+void BacklogStep::fill(std::vector<LateSample> stored) {
+  std::ranges::move(std::exchange(backlog_.waiting, {}), std::back_inserter(stored));
+  std::ranges::stable_sort(stored, {}, &LateSample::at);
+  std::vector<bool> is_left_out(stored.size());
+  for (Gap& gap : backlog_.row.gaps) {
+    if (!gap.is_filling) continue;
+    const auto first = std::ranges::upper_bound(stored, gap.reached, {}, &LateSample::at);
+    const auto end = std::ranges::lower_bound(stored, gap.to, {}, &LateSample::at);
+    GapFilling filling{context_, reading_, live_, gap};
+    for (auto each = first; each < end; ++each) {
+      if (!filling.add(*each)) is_left_out[static_cast<std::size_t>(each - stored.begin())] = true;
+    }
+    filling.finish(stored.empty());
+    backlog_.has_changed_gaps = true;
+  }
+  std::erase_if(backlog_.row.gaps, [](const Gap& each) {
+    return each.reached == each.to || each.definitions.empty();
+  });
+  for (std::size_t i = 0; i < stored.size(); ++i) {
+    if (is_left_out[i]) leave_out(stored[i].at);
+  }
+  backlog_.due = never_wakes;
+  resume();
+}
+
+void BacklogStep::resume() {
+  if (backlog_.due != never_wakes) return;
+  if (backlog_.timeline.waiting_rows != 0) {
+    backlog_.due = context_.uptime + wait_ms_for_older;
+  } else if (std::ranges::any_of(backlog_.row.gaps, &Gap::is_filling)) {
+    backlog_.due = context_.uptime + wait_ms_for_rest;
+  }
+}
+
+}  // namespace naru::broker

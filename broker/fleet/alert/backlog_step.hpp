@@ -1,0 +1,65 @@
+// broker/fleet/alert/backlog_step.hpp
+//
+// Trackers send their newest report first, and their buffer afterwards. BacklogStep keeps a Gap for
+// each unusual pause between two samples, and collects the late samples that fall into one. When
+// the upload pauses, gap_filling.hpp runs them in the order of their times. A gap only moves
+// forward, so each sample counts once. A late sample that no gap takes is counted as left out.
+//
+// Only samples with a time of the device's clock take part.
+//
+// No IO. Lives for one call, and borrows all that it is given. A device has at most four gaps of
+// 8 KiB, each for a week.
+#pragma once
+
+#include "broker/fleet/alert/backlog_rows.hpp"
+#include "broker/fleet/alert/definition_step.hpp"
+#include "broker/fleet/device/device_state.hpp"
+
+namespace naru::broker {
+
+// Loaded and stored with the DeviceWatch.
+struct Backlog {
+  TimelineRow timeline;
+  GapsRow row;
+  // Each is set when its row has to be written.
+  bool has_changed_timeline = false, has_changed_gaps = false;
+  std::vector<Gap> opened;          // By the last sample, until BacklogStep::keep_opened().
+  std::vector<LateSample> waiting;  // Those that are not stored yet.
+  UptimeMillis due = never_wakes;   // For BacklogStep::fill(). Only the leader's memory has it.
+};
+
+// Returns true if a sample that replaces these values needs no BacklogStep.
+bool is_usual_sample(const TimelineRow& timeline, const ReplacedValues& replaced, WallMillis at);
+
+class BacklogStep {
+ public:
+  // It overwrites `reading`.
+  BacklogStep(const WatchContext& context, StateReading& reading, DeviceWatch& live,
+              Backlog& backlog)
+      : context_(context), reading_(reading), live_(live), backlog_(backlog) {}
+
+  // Call before the sample is merged. Marks a sample of an erased time as ignored.
+  void before_merge(const DeviceState& state, const StateLeaves& values,
+                    const ReplacedValues& replaced, SampleNote& sample);
+  // Call when the live watch has seen the last sample, and before the backlog is stored.
+  void keep_opened();
+  // Runs these samples and Backlog::waiting. Without any, it closes the gaps that were filling.
+  // The events go to the live watch.
+  void fill(std::vector<LateSample> stored);
+  // Sets Backlog::due if it is not known, as on a new leader.
+  void resume();
+
+ private:
+  // Returns false if no gap contains the time.
+  bool take_late(const StateLeaves& values, WallMillis at);
+  Gap snapshot(const DeviceState& state, std::vector<std::uint64_t> definitions, WallMillis to);
+  bool make_room(WallMillis newest);
+  void leave_out(WallMillis at);
+
+  WatchContext context_;
+  StateReading& reading_;
+  DeviceWatch& live_;
+  Backlog& backlog_;
+};
+
+}  // namespace naru::broker

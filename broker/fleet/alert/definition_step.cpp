@@ -1,0 +1,161 @@
+// broker/fleet/alert/definition_step.cpp
+#include "broker/fleet/alert/definition_step.hpp"
+
+#include <utility>
+
+#include "broker/fleet/alert/tag_history.hpp"
+#include "broker/rules/evidence.hpp"
+#include "broker/text/json/json_object_writer.hpp"
+#include "storage/tables/schema.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr std::size_t event_values_bytes_max = 2'048;
+
+}  // namespace
+
+DeviceTags WatchContext::tags_at(WallMillis at) const {
+  // A clock that is slightly behind must not put a live sample before the tags that were just set.
+  const bool is_live = !is_late() && at + clock_tolerance >= wall;
+  TagHistory history;
+  if (!is_live && tag_history_row != nullptr && storage::decode_row(*tag_history_row, history)) {
+    if (const DeviceTags* const earlier = history.find(at)) return *earlier;
+  }
+  return decode_tags(conditions.tags_row);
+}
+
+DefinitionStep::DefinitionStep(const WatchContext& its_context, const StateReading& its_reading,
+                               DeviceWatch& its_watch, const SampleNote* its_sample)
+    : context(its_context),
+      reading(its_reading),
+      watch(its_watch),
+      sample(its_sample),
+      scope_(context.device, context.conditions, reading.position(), true) {
+  scope_.set_time(now());
+  if (context.is_late() && context.set.reads_tags()) scope_.set_tags(context.tags_at(now()));
+}
+
+WallMillis DefinitionStep::now() const {
+  return sample == nullptr || sample->is_heartbeat ? context.wall : sample->stamp.at;
+}
+
+WallMillis DefinitionStep::select(const CompiledDefinition& definition) {
+  definition_ = &definition;
+  values_.clear();
+  WallMillis newest = 0;
+  const auto note_time = [&](WallMillis at) {
+    // A later time was stored before the clock was set back.
+    if (at <= context.wall + clock_tolerance) newest = std::max(newest, at);
+  };
+  if (definition.reads_position) note_time(reading.position_at());
+  for (const std::size_t input : definition.inputs) {
+    values_.push_back(reading.field(input).value);
+    note_time(reading.field(input).at);
+  }
+  return newest;
+}
+
+DefinitionStep::Truth DefinitionStep::test(const std::optional<Expression>& condition) {
+  if (!condition) return std::nullopt;
+  const std::span<const JsonSpan> values{values_.data(), values_.size()};
+  Truth truth = scope_.test(*condition, values);
+  // A null that the device has reported is a value, as in a rule.
+  const auto inputs = values.first(definition_->condition_inputs);
+  const auto has = [&](JsonSpan::Kind kind) {
+    return std::ranges::count(inputs, kind, &JsonSpan::kind) != 0;
+  };
+  if (truth || !has(JsonSpan::Kind::null) || has(JsonSpan::Kind::missing)) return truth;
+  scope_.set_strict(false);
+  truth = scope_.test(*condition, values);
+  scope_.set_strict(true);
+  return truth;
+}
+
+Value DefinitionStep::evaluate(const std::optional<Expression>& expression) {
+  return expression ? scope_.evaluate(*expression, {values_.data(), values_.size()}) : Value{};
+}
+
+Bytes DefinitionStep::describe_values() const {
+  JsonObjectWriter json;
+  const std::optional<GeoPoint> position =
+      definition_->reads_position ? reading.position() : std::nullopt;
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; i < values_.size(); ++i) {
+    const Bytes& label = context.set.inputs()[definition_->inputs[i]].label;
+    if (position && (label == "lat" || label == "lon")) continue;
+    if (bytes + values_[i].raw.size() > event_values_bytes_max) continue;
+    bytes += values_[i].raw.size();
+    json.raw(label, values_[i].raw);
+  }
+  if (!position) return json.finish();
+  for (const auto& [name, degrees] : {std::pair{"lat", position->lat}, {"lon", position->lon}}) {
+    Bytes number;
+    append_json(number, Value::of(degrees));
+    json.raw(name, number);
+  }
+  return json.finish();
+}
+
+MeasurementTimes DefinitionStep::times_of_values() const {
+  MeasurementTimes times;
+  for (const std::size_t input : definition_->inputs)
+    reading.add_times(context.set.inputs()[input].leaf_path, times);
+  if (definition_->reads_position) reading.add_position_times(times);
+  return times;
+}
+
+Bytes DefinitionStep::describe_tags(WallMillis at) const {
+  if (definition_->carried_tags.empty() || !context.stores_details) return {};
+  const DeviceTags tags = context.tags_at(at);
+  JsonObjectWriter json;
+  for (const Bytes& key : definition_->carried_tags) {
+    const Bytes* const value = tags.find(key);
+    json.text(key, value != nullptr ? BytesView{*value} : BytesView{});
+  }
+  return json.finish();
+}
+
+std::optional<PendingCondition> DefinitionStep::take_lasted() {
+  const PendingCondition* const pending = watch.find_pending(definition_->id);
+  if (pending == nullptr || (pending->is_unknown && !definition_->is_trip)) return std::nullopt;
+  const bool has_lasted =
+      sample != nullptr ? sample->stamp.at > pending->since + definition_->for_ms
+                        : watch.run_timer(definition_->id, definition_->for_ms, context.uptime);
+  if (!has_lasted) return std::nullopt;
+  PendingCondition lasted = *pending;
+  watch.cancel(definition_->id);
+  return lasted;
+}
+
+std::optional<WallMillis> DefinitionStep::follow(Truth condition) {
+  const std::uint64_t id = definition_->id, duration = definition_->for_ms;
+  if (duration == 0) return condition == true ? std::optional{now()} : std::nullopt;
+  PendingCondition* pending = watch.find_pending(id);
+  const bool is_new = pending == nullptr;
+  if (is_new && condition != true) return std::nullopt;
+  if (is_new) {
+    pending = &watch.alerts.pending.emplace_back(
+        PendingCondition{id, now(), false, describe_values(), times_of_values()});
+  }
+  const bool time_passes = !sample->repeats_time && sample->kind != SampleNote::Kind::tags;
+  const WallMillis since = pending->since;
+  if (condition == false || (condition == true && time_passes && now() >= since + duration)) {
+    watch.cancel(id);
+    return condition == true ? std::optional{since} : std::nullopt;
+  }
+  const bool is_unknown = !condition.has_value();
+  const bool has_changed = std::exchange(pending->is_unknown, is_unknown) != is_unknown || is_new;
+  if (!has_changed && !time_passes) return std::nullopt;  // Its timer keeps running.
+  if (has_changed) watch.has_changed_alerts = true;
+  watch.stop_timer(id);
+  if (is_unknown) return std::nullopt;
+  // An old sample is part of a backlog, whose next samples get more time to arrive.
+  const std::uint64_t age = context.wall - std::min(now(), context.wall);
+  const std::uint64_t left = since + duration - std::min(now(), since + duration);
+  const std::uint64_t until_batch = watch.batch_due - std::min(watch.batch_due, context.uptime);
+  watch.run_timer(id, std::max(std::min(duration, left + age), until_batch), context.uptime);
+  return std::nullopt;
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,207 @@
+// broker/fleet/alert/gap_filling.cpp
+#include "broker/fleet/alert/gap_filling.hpp"
+
+#include <utility>
+
+#include "broker/fleet/alert/alert_step.hpp"
+#include "broker/fleet/alert/open_trip.hpp"
+#include "broker/fleet/alert/watch_step.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr std::size_t late_event_bytes_max = std::size_t{1} << 20;
+
+std::uint64_t less_or_zero(std::uint64_t whole, std::uint64_t part) {
+  return whole - std::min(whole, part);
+}
+
+void take_distances(OpenTrip& trip, const OpenTrip& counted) {
+  trip.distance_mm = less_or_zero(trip.distance_mm, counted.distance_mm);
+  trip.odometer_mm = less_or_zero(trip.odometer_mm, counted.odometer_mm);
+}
+
+}  // namespace
+
+GapFilling::GapFilling(const WatchContext& context, StateReading& reading, DeviceWatch& live,
+                       Gap& gap)
+    : context_(context), reading_(reading), live_(live), gap_(gap) {
+  context_.late_for = &gap.definitions;
+  run_.state.reported = std::move(gap.values);
+  run_.state.fixes = std::move(gap.fixes);
+  run_.watch = {std::move(gap.alerts), std::move(gap.trips)};
+  const auto is_lost = [this](std::uint64_t definition) {
+    const auto joined = std::ranges::find(gap_.joined.open, definition, &OpenTrip::definition);
+    const bool is_recorded = joined != gap_.joined.open.end() && joined->started_at < gap_.to &&
+                             find_live(*joined) == nullptr;
+    return is_recorded || context_.set.find(definition) == nullptr;
+  };
+  is_whole_ = std::erase_if(gap.definitions, is_lost) == 0;
+  std::erase_if(run_.watch.trips.open, [&](const OpenTrip& each) {
+    return std::ranges::count(gap.definitions, each.definition) == 0;
+  });
+}
+
+void GapFilling::step(Run& run, const StateLeaves& values, WallMillis at) {
+  StateUpdate update;
+  update.reported = values;
+  update.evidence = {at, TimeSource::device_clock};
+  SampleNote note{.stamp = {at}, .is_device_time = true};
+  note.compare(run.state.reported.replaced_by(values), 0);
+  run.state.merge(update, at, StateSection::Order::wins_ties);
+  reading_.read(context_.set, run.state.reported, run.state.fixes, at);
+  WatchStep{context_, reading_, run.watch}.on_sample(note);
+}
+
+bool GapFilling::add(const LateSample& sample) {
+  if (live_.event_bytes > late_event_bytes_max || run_.state.is_too_large()) return false;
+  step(run_, sample.values, sample.at);
+  gap_.reached = sample.at;
+  take_events();
+  return is_whole_;
+}
+
+void GapFilling::take_events() {
+  for (AlertEvent& event : std::exchange(run_.watch.events, {})) {
+    if (event.kind != AlertEvent::Kind::trip) {
+      pair_alert_event(std::move(event));
+      continue;
+    }
+    OpenTrip* const joined = find_joined(event.name);
+    if (joined != nullptr && joined->started_at == event.started_at) split(*joined);
+    live_.add_event(std::move(event));
+  }
+}
+
+void GapFilling::finish(bool is_final) {
+  if (is_final || gap_.reached + gap_.step_ms >= gap_.to) {
+    step(run_, gap_.last_sample, gap_.to);
+    take_events();
+    close_alerts();
+    close_trips();
+    gap_.reached = gap_.to;
+    return;
+  }
+  // The upload may have broken off, or the tracker may have slept for the rest of the gap.
+  end_lasted_stops();
+  Run whole = run_;
+  step(whole, gap_.last_sample, gap_.to);
+  gap_.is_filling =
+      !gap_.held.empty() || !run_.watch.alerts.pending.empty() || !run_.watch.trips.open.empty();
+  for (const OpenTrip& trip : whole.watch.trips.open) {
+    const auto has_ended = [&](const AlertEvent& each) {
+      return each.kind == AlertEvent::Kind::trip && each.name == trip.name;
+    };
+    if (std::ranges::none_of(whole.watch.events, has_ended)) join(trip, whole.watch);
+  }
+  gap_.values = std::move(run_.state.reported);
+  gap_.fixes = std::move(run_.state.fixes);
+  gap_.alerts = std::move(run_.watch.alerts);
+  gap_.trips = std::move(run_.watch.trips);
+}
+
+// ---- alerts ------------------------------------------------------------------------------------
+
+void GapFilling::pair_alert_event(AlertEvent event) {
+  const auto first = std::ranges::find(gap_.held, event.name, &AlertEvent::name);
+  if (first == gap_.held.end()) return gap_.held.push_back(std::move(event));
+  live_.add_event(std::move(*first));
+  live_.add_event(std::move(event));
+  gap_.held.erase(first);
+}
+
+void GapFilling::close_alerts() {
+  using enum AlertEvent::Kind;
+  for (AlertEvent& event : std::exchange(gap_.held, {})) {
+    const bool is_open_live = std::ranges::count(gap_.open_alerts, event.name) != 0;
+    if (event.at >= gap_.to || is_open_live == (event.kind == raised)) continue;
+    AlertEvent reverse = forced_alert_event(
+        event.name, event.device, is_open_live ? raised : cleared, gap_.to, "gap_ended", true);
+    live_.add_event(std::move(event));
+    live_.add_event(std::move(reverse));
+  }
+}
+
+// ---- trips -------------------------------------------------------------------------------------
+
+OpenTrip* GapFilling::find_joined(BytesView name) {
+  const auto found = std::ranges::find(gap_.joined.open, name, &OpenTrip::name);
+  return found != gap_.joined.open.end() ? &*found : nullptr;
+}
+
+OpenTrip* GapFilling::find_live(const OpenTrip& joined) {
+  OpenTrip* const trip = live_.find_trip(joined.name);
+  return trip != nullptr && trip->started_at == joined.started_at ? trip : nullptr;
+}
+
+bool GapFilling::join(const OpenTrip& late, DeviceWatch& late_watch) {
+  OpenTrip* const joined = find_joined(late.name);
+  OpenTrip* const trip = joined != nullptr ? find_live(*joined) : nullptr;
+  if (trip == nullptr) return false;
+  take_distances(*trip, *joined);
+  trip->distance_mm += late.distance_mm;
+  trip->odometer_mm += late.odometer_mm;
+  raise_top_speed(*trip, late.top_speed);
+  trip->started_at = late.started_at;
+  if (late.start) {
+    trip->start = late.start;
+    trip->measured = late.measured;
+    if (!trip->last) trip->last = late.last;
+  }
+  const PendingCondition* const late_stop = late_watch.find_pending(late.definition);
+  PendingCondition* const stop = live_.find_pending(trip->definition);
+  if (stop != nullptr && late_stop != nullptr && stop->since <= gap_.to)
+    stop->since = late_stop->since;
+  *joined = late;
+  live_.has_changed_alerts = live_.has_changed_trips = true;
+  return true;
+}
+
+void GapFilling::split(OpenTrip& joined) {
+  OpenTrip* const trip = find_live(joined);
+  if (trip == nullptr) return;
+  live_.has_changed_trips = true;
+  const PendingCondition* const stop = live_.find_pending(trip->definition);
+  if (stop != nullptr && stop->since <= gap_.to) {  // The device has not moved since the gap.
+    const Bytes name = trip->name;
+    live_.cancel(trip->definition);
+    live_.parking(name) = {name, trip->last, trip->odometer};
+    for (TripState* const state : {&live_.trips, &gap_.joined})
+      std::erase_if(state->open, [&](const OpenTrip& each) { return each.name == name; });
+    return;
+  }
+  take_distances(*trip, joined);
+  trip->started_at = joined.started_at = gap_.to;
+  trip->start = joined.last;
+  trip->top_speed.clear();
+  trip->measured = {};
+  joined.distance_mm = joined.odometer_mm = 0;
+}
+
+void GapFilling::end_lasted_stops() {
+  std::vector<std::uint64_t> stopped;
+  for (const OpenTrip& trip : run_.watch.trips.open) {
+    if (run_.watch.find_pending(trip.definition) != nullptr) stopped.push_back(trip.definition);
+  }
+  WatchContext context = context_;
+  context.late_for = &stopped;
+  reading_.read(context.set, run_.state.reported, run_.state.fixes, gap_.to);
+  WatchStep{context, reading_, run_.watch}.on_pause(gap_.to);
+  take_events();
+}
+
+void GapFilling::close_trips() {
+  DeviceWatch& watch = run_.watch;
+  for (std::size_t left = watch.trips.open.size(); left != 0; --left) {
+    OpenTrip& trip = watch.trips.open[left - 1];
+    if (join(trip, watch) || trip.started_at >= gap_.to) continue;
+    // A live trip that has begun at the gap's end and is recorded has counted a part of this way.
+    if (const OpenTrip* const joined = find_joined(trip.name)) take_distances(trip, *joined);
+    const bool has_stopped = watch.find_pending(trip.definition) != nullptr;
+    end_trip(watch, trip.name, context_.device, has_stopped ? TripEnd::stopped : TripEnd::silence,
+             true);
+  }
+  take_events();
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,64 @@
+// broker/fleet/alert/gap_filling.hpp
+//
+// GapFilling runs late samples through the watch that a Gap has kept, and reconciles the result
+// with the live watch, which has seen only the two samples around the gap.
+//
+//   - The changes of an alert are reported in pairs, a raise with its clear or the reverse. So the
+//     present state of the alert stays as it is. A change that the live watch has reported at the
+//     end of the gap is not reported again.
+//   - A trip that lies within the gap is recorded as a late one.
+//   - A live trip that spans the gap, or that has begun at its end, has counted the straight way
+//     across it. That is replaced by the way that the late samples show.
+//
+// No IO. Lives for one call, and borrows all that it is given.
+#pragma once
+
+#include "broker/fleet/alert/backlog_rows.hpp"
+#include "broker/fleet/alert/definition_step.hpp"
+#include "broker/fleet/device/device_state.hpp"
+
+namespace naru::broker {
+
+class GapFilling {
+ public:
+  // It overwrites `reading`, and adds the late events to the live watch.
+  GapFilling(const WatchContext& context, StateReading& reading, DeviceWatch& live, Gap& gap);
+
+  // Returns false if the sample cannot count for all of the gap's definitions.
+  // REQUIRES: the samples are in the gap, and come in the order of their times.
+  bool add(const LateSample& sample);
+  // Call once, after the samples. Closes the gap, by setting `reached` to `to`, if no further
+  // sample fits into it or `is_final` is set.
+  void finish(bool is_final);
+
+ private:
+  // The late run, at one time.
+  struct Run {
+    DeviceState state;
+    DeviceWatch watch;
+  };
+
+  void step(Run& run, const StateLeaves& values, WallMillis at);
+  void take_events();
+  void pair_alert_event(AlertEvent event);
+  void close_alerts();
+  // Returns the live trip that this entry of Gap::joined stands for, or null if that has ended.
+  OpenTrip* find_live(const OpenTrip& joined);
+  OpenTrip* find_joined(BytesView name);
+  // Puts the late run's trip in the place of what the live trip had counted up to the gap's end.
+  // Returns false if there is no live trip for it.
+  bool join(const OpenTrip& late, DeviceWatch& late_watch);
+  // Call when the late run has ended the trip that the live one continues.
+  void split(OpenTrip& joined);
+  void end_lasted_stops();
+  void close_trips();
+
+  WatchContext context_;
+  StateReading& reading_;
+  DeviceWatch& live_;
+  Gap& gap_;
+  Run run_;
+  bool is_whole_ = true;  // Cleared if a definition can no longer take the samples.
+};
+
+}  // namespace naru::broker

@@ -1,0 +1,156 @@
+// broker/fleet/alert/trip_step.cpp
+#include "broker/fleet/alert/trip_step.hpp"
+
+#include <utility>
+
+#include "broker/fleet/alert/open_trip.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr WallMillis recent_ms = 60'000;  // An older speed or fix says nothing about a sample.
+
+void finish_trip(DefinitionStep& step, TripEnd reason, std::optional<WallMillis> stopped_at = {}) {
+  end_trip(step.watch, step.definition().name, step.context.device, reason, step.context.is_late(),
+           stopped_at);
+}
+
+TripSample measure_sample(DefinitionStep& step) {
+  constexpr double odometer_m_max = 1e12;
+  const CompiledDefinition& trip = step.definition();
+  const WallMillis at = step.sample->stamp.at;
+  TripSample sample{step.now(),
+                    step.sample->is_device_time,
+                    step.reading.position(),
+                    step.reading.position_at(),
+                    {},
+                    {}};
+  const auto is_recent = [&](std::size_t input) {
+    return step.reading.field(input).at + recent_ms >= at;
+  };
+  if (std::ranges::any_of(trip.value_inputs, is_recent)) sample.speed = step.evaluate(trip.value);
+  const Value metres = step.context.stores_details ? step.evaluate(trip.odometer) : Value{};
+  if (metres.is_number() && metres.number() > 0 && metres.number() < odometer_m_max)
+    sample.odometer_mm = static_cast<std::uint64_t>(std::llround(metres.number() * 1000));
+  return sample;
+}
+
+// Returns true if the sample itself has a value for a condition or for the speed.
+bool reports_trip_values(const DefinitionStep& step) {
+  const CompiledDefinition& trip = step.definition();
+  const auto is_reported = [&](std::size_t input) {
+    const StateReading::Field& field = step.reading.field(input);
+    return field.at == step.sample->stamp.at && field.value.kind != JsonSpan::Kind::null;
+  };
+  return trip.condition_inputs == 0 ||
+         std::ranges::any_of(std::span{trip.inputs}.first(trip.condition_inputs), is_reported) ||
+         std::ranges::any_of(trip.value_inputs, is_reported);
+}
+
+// A tracker that has lost its fix often repeats its last speed.
+bool shows_activity(const DefinitionStep& step, bool has_had_fix) {
+  const bool has_recent_fix =
+      step.reading.position() && step.reading.position_at() + recent_ms >= step.sample->stamp.at;
+  return !step.sample->repeats_time && reports_trip_values(step) &&
+         (has_recent_fix || !has_had_fix);
+}
+
+// The position can arrive just before the speed that begins a trip, so it alone moves nothing.
+void stay_parked(DefinitionStep& step, const TripSample& sample, bool has_stopped) {
+  Parking& parking = step.watch.parking(step.definition().name);
+  bool is_changed = has_stopped && std::exchange(parking.was_cut, false);
+  if (has_left(parking, sample) && (!parking.place || reports_trip_values(step))) {
+    parking.place = trip_place(sample.position.value_or(GeoPoint{}), sample.position_at);
+    is_changed = true;
+  }
+  if (sample.odometer_mm && (!parking.odometer || parking.odometer->mm != *sample.odometer_mm)) {
+    parking.odometer = {*sample.odometer_mm, sample.at};
+    is_changed = true;
+  }
+  if (is_changed && step.context.stores_details) step.watch.has_changed_trips = true;
+}
+
+// Returns null if only values from before the last trip's end say that one begins.
+OpenTrip* begin_trip(DefinitionStep& step, const TripSample& sample) {
+  const CompiledDefinition& definition = step.definition();
+  const Parking& parking = step.watch.parking(definition.name);
+  if (parking.was_cut && !has_left(parking, sample) &&
+      !shows_activity(step, parking.place.has_value()))
+    return nullptr;
+  OpenTrip trip{definition.name, definition.id, sample.at, parking.place, parking.place};
+  if (trip.start) trip.measured.add(trip.start->at);
+  trip.heard_at = sample.at;
+  trip.odometer = parking.odometer;
+  trip.tags = step.describe_tags(sample.at);
+  std::erase_if(step.watch.trips.parked,
+                [&](const Parking& each) { return each.name == definition.name; });
+  step.watch.has_changed_alerts = step.watch.has_changed_trips = true;
+  return &step.watch.trips.open.emplace_back(std::move(trip));
+}
+
+// Returns true if the sample shows that the trip goes on.
+bool measure_trip(DefinitionStep& step, OpenTrip& trip, const TripSample& sample,
+                  DefinitionStep::Truth ends) {
+  const std::uint64_t distance_before = trip.distance_mm + trip.odometer_mm;
+  const bool is_stopped = step.watch.find_pending(trip.definition) != nullptr && ends != false;
+  bool is_changed = read_odometer(trip, sample);
+  if (!is_stopped && extend_trip(trip, sample, ends == true)) is_changed = true;
+  const bool goes_on = !is_stopped && (trip.distance_mm + trip.odometer_mm != distance_before ||
+                                       shows_activity(step, trip.last.has_value()));
+  if (goes_on && step.context.stores_details && sample.at > trip.heard_at) {
+    trip.heard_at = sample.at;
+    is_changed = true;
+  }
+  if (is_changed) step.watch.has_changed_trips = true;
+  return goes_on;
+}
+
+void end_silent_trip(DefinitionStep& step, const OpenTrip& trip) {
+  const CompiledDefinition& definition = step.definition();
+  const bool is_over =
+      step.sample != nullptr
+          ? trip.heard_at != 0 && step.sample->stamp.at > trip.heard_at + definition.silent_ms
+          : step.watch.run_timer(definition.id, definition.silent_ms, step.context.uptime);
+  if (!is_over) return;
+  const bool has_reported =
+      trip.last && step.reading.newest_at() > trip.heard_at &&
+      (!step.reading.position() || step.reading.position_at() <= trip.heard_at);
+  finish_trip(step, has_reported ? TripEnd::no_fix : TripEnd::silence);
+}
+
+}  // namespace
+
+void pass_trip_time(DefinitionStep& step) {
+  const CompiledDefinition& definition = step.definition();
+  const bool has_new_tags = step.sample != nullptr && step.sample->kind == SampleNote::Kind::tags;
+  const auto stop = has_new_tags ? std::nullopt : step.take_lasted();
+  const OpenTrip* const trip = step.watch.find_trip(definition.name);
+  if (trip == nullptr) return;
+  if (stop) return finish_trip(step, TripEnd::stopped, stop->since);
+  if (step.sample != nullptr && !trip->tags.empty() && trip->tags != step.describe_tags(step.now()))
+    return finish_trip(step, TripEnd::tags_changed);
+  if (!has_new_tags && definition.silent_ms != 0 &&
+      step.watch.find_pending(definition.id) == nullptr)
+    end_silent_trip(step, *trip);
+}
+
+void apply_to_trip(DefinitionStep& step) {
+  const CompiledDefinition& definition = step.definition();
+  const DefinitionStep::Truth begins = step.test(definition.on);
+  DefinitionStep::Truth ends = step.test(definition.off);
+  if (!definition.off && begins.has_value()) ends = !*begins;
+  const TripSample sample = measure_sample(step);
+  OpenTrip* trip = step.watch.find_trip(definition.name);
+  // `end` prevails, because a car that is switched off can leave its last speed in the state.
+  if (trip == nullptr && begins == true && ends != true) trip = begin_trip(step, sample);
+  if (trip == nullptr) return stay_parked(step, sample, begins == false || ends == true);
+
+  const bool goes_on = measure_trip(step, *trip, sample, ends);
+  if (const auto stopped_at = ends ? step.follow(ends) : std::nullopt)
+    return finish_trip(step, TripEnd::stopped, stopped_at);
+  if (definition.silent_ms == 0 || step.watch.find_pending(definition.id) != nullptr) return;
+  if (goes_on) step.watch.stop_timer(definition.id);
+  step.watch.run_timer(definition.id, definition.silent_ms, step.context.uptime);
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,23 @@
+// broker/fleet/alert/trip_step.hpp
+//
+// The steps of a trip.
+//
+//   parked --begin is true--> open --end is true--> stopping --it has lasted--> parked
+//
+// An open trip also ends when its carried tags change, and when no sample has shown it to go on for
+// the time `silent`. A sample shows that by movement, or by a new value of a condition or of the
+// speed beside a recent fix.
+//
+// No IO. Any thread.
+#pragma once
+
+#include "broker/fleet/alert/definition_step.hpp"
+
+namespace naru::broker {
+
+// Ends the trip if it was over before the sample, or before now.
+void pass_trip_time(DefinitionStep& step);
+// REQUIRES: the step has a sample.
+void apply_to_trip(DefinitionStep& step);
+
+}  // namespace naru::broker

@@ -1,0 +1,170 @@
+// broker/fleet/alert/watch_rows.cpp
+#include "broker/fleet/alert/watch_rows.hpp"
+
+#include <utility>
+
+#include "storage/tables/schema.hpp"
+
+namespace naru::broker {
+namespace {
+
+// A message rewrites only the last row of the samples that wait.
+constexpr std::size_t waiting_row_bytes = 1'024;
+constexpr std::size_t device_waiting_rows_max = 256, lane_waiting_rows_max = 512;
+
+template <class Row>
+Row decode_watch_row(const Bytes* stored) {
+  Row row;
+  if (stored != nullptr && !storage::decode_row(*stored, row)) row = {};
+  return row;
+}
+
+std::size_t late_sample_bytes(const LateSample& sample) {
+  constexpr std::size_t sample_overhead = 8, value_overhead = 3;
+  std::size_t bytes = sample_overhead;
+  for (const StateLeaf& leaf : sample.values)
+    bytes += leaf.path.size() + leaf.value.size() + value_overhead;
+  return bytes;
+}
+
+template <class Row, class Visitor>
+void each_with_open(const DeviceTable::Rows& rows, BytesView first, const Visitor& visit) {
+  for (auto at = rows.lower_bound(first); at != rows.end(); ++at) {
+    // After the row's version comes the number of open entries.
+    if (at->second.size() < 2 || at->second[1] == 0) continue;
+    Row row = decode_watch_row<Row>(&at->second);
+    if (!visit(at->first, row.open)) return;
+  }
+}
+
+}  // namespace
+
+template <class Row>
+Row WatchRows::load(DeviceRowKind kind, BytesView id) const {
+  return decode_watch_row<Row>(rows_.latest(lane_, {kind, id}));
+}
+
+template <class Row>
+void WatchRows::put(DeviceRowKind kind, const Row& row, UnitDraft& unit) {
+  if (row.empty() && rows_.latest(lane_, {kind, device_}) == nullptr) return;
+  rows_.put(lane_, {kind, device_}, row.empty() ? Bytes{} : storage::encode_row(row), unit);
+}
+
+DeviceWatch WatchRows::load_watch() const {
+  DeviceWatch watch{load<AlertState>(DeviceRowKind::alert_state, device_),
+                    load<TripState>(DeviceRowKind::trip_state, device_)};
+  if (watch.alerts.empty()) watch.alerts = {load<AlertRow>(DeviceRowKind::alerts, device_), {}};
+  if (watch.trips.empty()) watch.trips = {load<TripRow>(DeviceRowKind::trips, device_), {}};
+  return watch;
+}
+
+void WatchRows::store(const DeviceWatch& watch, UnitDraft& unit) {
+  // A row of the later form shows that the version has risen, even if this node has not learned it.
+  const auto put_either = [&]<class Earlier>(DeviceRowKind kind, const auto& row,
+                                             DeviceRowKind earlier_kind, const Earlier& earlier) {
+    const bool is_later = stores_details_ || rows_.latest(lane_, {kind, device_}) != nullptr;
+    if (is_later) put(kind, row, unit);
+    put(earlier_kind, is_later ? Earlier{} : earlier, unit);
+  };
+  if (watch.has_changed_alerts) {
+    put_either(DeviceRowKind::alert_state, watch.alerts, DeviceRowKind::alerts,
+               static_cast<const AlertRow&>(watch.alerts));
+  }
+  if (watch.has_changed_trips) {
+    put_either(DeviceRowKind::trip_state, watch.trips, DeviceRowKind::trips,
+               static_cast<const TripRow&>(watch.trips));
+  }
+}
+
+TimelineRow WatchRows::load_timeline() const {
+  return load<TimelineRow>(DeviceRowKind::timeline, device_);
+}
+
+Backlog WatchRows::load_backlog() const {
+  Backlog backlog;
+  backlog.timeline = load_timeline();
+  backlog.row = load<GapsRow>(DeviceRowKind::gaps, device_);
+  return backlog;
+}
+
+void WatchRows::store(Backlog& backlog, UnitDraft& unit) {
+  if (!backlog.waiting.empty()) append_waiting(backlog, unit);
+  if (backlog.has_changed_timeline) put(DeviceRowKind::timeline, backlog.timeline, unit);
+  if (backlog.has_changed_gaps) put(DeviceRowKind::gaps, backlog.row, unit);
+}
+
+Bytes WatchRows::waiting_row_id(std::uint32_t number) const {
+  return Bytes{device_}.append(1, '\0').append(std::to_string(number));
+}
+
+bool WatchRows::is_full(const Backlog& backlog) const {
+  if (backlog.waiting.empty()) return false;
+  std::size_t bytes = 0;
+  for (const LateSample& each : backlog.waiting) bytes += late_sample_bytes(each);
+  const std::size_t added = bytes / waiting_row_bytes + 1;
+  return backlog.timeline.waiting_rows + added > device_waiting_rows_max ||
+         rows_.count(lane_, DeviceRowKind::late_samples) + added > lane_waiting_rows_max;
+}
+
+void WatchRows::append_waiting(Backlog& backlog, UnitDraft& unit) {
+  std::uint32_t& count = backlog.timeline.waiting_rows;
+  LateSamplesRow row;
+  if (count != 0) row = load<LateSamplesRow>(DeviceRowKind::late_samples, waiting_row_id(count));
+  std::size_t bytes = count == 0 ? waiting_row_bytes : 0;
+  for (const LateSample& each : row.samples) bytes += late_sample_bytes(each);
+  for (auto each = backlog.waiting.begin(); each != backlog.waiting.end();) {
+    if (bytes >= waiting_row_bytes) {
+      row = {};
+      bytes = 0;
+      ++count;
+      backlog.has_changed_timeline = true;
+    }
+    for (; each != backlog.waiting.end() && bytes < waiting_row_bytes; ++each)
+      bytes += late_sample_bytes(row.samples.emplace_back(std::move(*each)));
+    rows_.put(lane_, {DeviceRowKind::late_samples, waiting_row_id(count)}, storage::encode_row(row),
+              unit);
+  }
+  backlog.waiting.clear();
+}
+
+std::vector<LateSample> WatchRows::take_waiting(Backlog& backlog, UnitDraft& unit) {
+  std::vector<LateSample> samples;
+  const std::uint32_t count = std::exchange(backlog.timeline.waiting_rows, 0);
+  for (std::uint32_t number = 1; number <= count; ++number) {
+    const Bytes id = waiting_row_id(number);
+    auto row = load<LateSamplesRow>(DeviceRowKind::late_samples, id);
+    std::ranges::move(row.samples, std::back_inserter(samples));
+    rows_.put(lane_, {DeviceRowKind::late_samples, id}, {}, unit);
+    backlog.has_changed_timeline = true;
+  }
+  return samples;
+}
+
+TagHistory WatchRows::load_tag_history() const {
+  return load<TagHistory>(DeviceRowKind::tag_history, device_);
+}
+
+void WatchRows::store(const TagHistory& history, UnitDraft& unit) {
+  put(DeviceRowKind::tag_history, history, unit);
+}
+
+FixFilter latest_fixes(const DeviceRows& rows, const LaneState& lane, BytesView device) {
+  return FixFilter::decode(rows.latest(lane, {DeviceRowKind::last_fix, device}),
+                           rows.latest(lane, {DeviceRowKind::fix_doubt, device}));
+}
+
+void each_open_alerts(const DeviceTable& table, BytesView first, const OpenAlertsVisitor& visit) {
+  each_with_open<AlertRow>(table.rows_of(DeviceRowKind::alerts), first, visit);
+  each_with_open<AlertState>(table.rows_of(DeviceRowKind::alert_state), first, visit);
+}
+
+void each_open_trips(const DeviceTable& table, BytesView first, const OpenTripsVisitor& visit) {
+  each_with_open<TripRow>(table.rows_of(DeviceRowKind::trips), first, visit);
+  each_with_open<TripState>(table.rows_of(DeviceRowKind::trip_state), first, visit);
+}
+
+LeftOutSamples committed_left_out(const DeviceTable& table, BytesView device) {
+  return decode_watch_row<TimelineRow>(table.find({DeviceRowKind::timeline, device})).left_out;
+}
+
+}  // namespace naru::broker
