@@ -1,6 +1,7 @@
 """The examples of deploy/examples/trackers: their messages, and the car that each describes."""
 
 import collections
+import re
 
 from narud_server import ROOT
 
@@ -22,6 +23,13 @@ CARS = {
     "traccar": Car("350000000000003", "speed", 46.3, -36.8485, 174.7633, 1),
 }
 UNTIMED = {"ovms", "tesla-mqtt", "teslamate"}
+
+
+def sections(name):
+    """Returns the configuration without its listener."""
+    text = (EXAMPLES / f"{name}.conf").read_text()
+    text = text.replace("listener 1883 127.0.0.1\nallow_anonymous true\n", "")
+    return re.sub(r"(?m)^(lookup|proto_file) ", rf"\g<0>{EXAMPLES}/", text)
 
 
 def messages(name):

@@ -1,6 +1,5 @@
 """Each example of deploy/examples/trackers reaches state, map, history, a guard and Parquet."""
 
-import re
 import uuid
 
 import duckdb
@@ -8,7 +7,7 @@ import pytest
 
 from command_devices import await_command, send_command, take_commands
 from narud_server import wait_until
-from tracker_examples import CARS, EXAMPLES, MEASURED_AT, UNTIMED, messages
+from tracker_examples import CARS, EXAMPLES, MEASURED_AT, UNTIMED, messages, sections
 
 
 @pytest.fixture
@@ -16,10 +15,7 @@ def play(start_broker, join):
     """play(name) returns a broker with that configuration, which has received the messages."""
 
     def start(name):
-        text = (EXAMPLES / f"{name}.conf").read_text()
-        text = text.replace("listener 1883 127.0.0.1\nallow_anonymous true\n", "")
-        text = re.sub(r"(?m)^(lookup|proto_file) ", rf"\g<0>{EXAMPLES}/", text)
-        broker = start_broker("", text.replace("rotate_after 10s", "rotate_after 1s"))
+        broker = start_broker("", sections(name).replace("rotate_after 10s", "rotate_after 1s"))
         gateway = join(broker)
         for topic, payload in messages(name):
             gateway.publish(topic, payload, 1)

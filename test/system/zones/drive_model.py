@@ -3,14 +3,15 @@
 The model shares no method with the broker: it projects each zone onto one plane in metres, and
 sees a drive as a whole list of samples. A condition is True, False or None (not known).
 """
-import itertools
+import collections
+import copy
 import math
 
 from shapely.geometry import Point, shape
 from shapely.ops import transform, unary_union
 
 METRES_PER_DEGREE = 6_371_008.8 * math.pi / 180
-LASTS_MS = 25 * 60_000
+LASTS_MS, SILENT_MS = 10 * 60_000, 30 * 60_000
 DEFINITIONS = """
 alert left-area
 when not in_zone('area')
@@ -20,7 +21,7 @@ when in_zone('sites')
 
 alert stays-at-site
 when in_zone('sites')
-for 25m
+for 10m
 
 alert fast-at-depot
 when in_zone('sites/depot', 60) and speed > 30
@@ -28,12 +29,13 @@ when in_zone('sites/depot', 60) and speed > 30
 alert low-battery
 when battery < 20
 clear battery > 25
-
-trip drive
-begin speed > 0
-for 25m
 """
+TRIP = {"begin": "speed > 0", "for": "10m", "silent": "30m", "tags": "rental"}
 MARGIN_M, DEPOT_MARGIN_M = 30, 60
+
+# `before` and `after` are lists of messages, and a message is a list of samples. The car's rental
+# changes between the two. `late` has the samples that arrive after the one that follows them.
+Drive = collections.namedtuple("Drive", "before after late")
 
 
 class Plane:
@@ -61,21 +63,31 @@ def negate(truth):
     return None if truth is None else not truth
 
 
-def has_fix(sample):
-    return (sample["lat"], sample["lon"]) != (0, 0)
+def both(first, second):
+    return False if first is False or second is False else first and second
 
 
-def counted_samples(messages):
-    """A batch counts in the order of measurement. Late and repeated samples do not count."""
-    counted = []
+def above(value, limit):
+    return None if value is None else value > limit
+
+
+def metres_on_earth(first, second):
+    def unit(sample):
+        lat, lon = math.radians(sample["lat"]), math.radians(sample["lon"])
+        return math.cos(lat) * math.cos(lon), math.cos(lat) * math.sin(lon), math.sin(lat)
+    return math.degrees(2 * math.asin(math.dist(unit(first), unit(second)) / 2)) * METRES_PER_DEGREE
+
+
+def live_samples(messages, newest=0):
+    """A batch counts in the order of measurement. Late and repeated samples are not live."""
     for message in messages:
         for sample in sorted(message, key=lambda each: each["at"]):
-            if not counted or sample["at"] > counted[-1]["at"]:
-                counted.append(sample)
-    return counted
+            if sample["at"] > newest:
+                newest = sample["at"]
+                yield sample
 
 
-class Model:
+class Map:
     """zones: the lists of GeoJSON features of `area` and `sites`."""
 
     def __init__(self, plane, zones):
@@ -92,59 +104,137 @@ class Model:
         distances = [(edge.distance(point), margin) for edge, margin in self.edges]
         return any(min(metres, abs(metres - margin)) < 0.1 for metres, margin in distances)
 
-    def place(self, sample):
-        return self.plane.metres(sample["lon"], sample["lat"])
-
-    def in_zones(self, sample):
-        point = Point(self.place(sample))
+    def in_zones(self, fix):
         for area, margin in self.fences:
-            metres = area.distance(point)
-            yield None if not has_fix(sample) or 0 < metres <= margin else metres == 0
+            metres = fix and area.distance(Point(self.plane.metres(fix["lon"], fix["lat"])))
+            yield None if metres is None or 0 < metres <= margin else metres == 0
 
-    def conditions(self, sample):
+
+class Car:
+    """Takes samples in the order of their times. A value holds until a sample replaces it."""
+
+    def __init__(self):
+        self.values, self.fix, self.last_fix = {}, None, None
+        self.raised, self.due, self.held = set(), {}, {}
+        self.trip, self.place, self.was_cut = None, None, False
+        self.events, self.trips = [], []
+
+    def conditions(self, zones):
         """Returns `when`, `clear` and `for` by alert."""
-        in_area, at_site, at_depot = self.in_zones(sample)
-        is_fast = sample["speed"] > 30 and at_depot
+        in_area, at_site, at_depot = zones.in_zones(self.fix)
+        is_fast = both(above(self.values["speed"], 30), at_depot)
+        battery = self.values["battery"]
         return {"left-area": (negate(in_area), in_area, 0),
                 "at-site": (at_site, negate(at_site), 0),
                 "stays-at-site": (at_site, negate(at_site), LASTS_MS),
                 "fast-at-depot": (is_fast, negate(is_fast), 0),
-                "low-battery": (sample["battery"] < 20, sample["battery"] > 25, 0)}
+                "low-battery": (negate(above(battery, 19)), above(battery, 25), 0)}
 
-    def events(self, messages):
-        """Returns (time, event, alert) in order. At one time, a clear comes before a raise."""
-        events, raised, due, held = [], set(), {}, {}
-        for sample in counted_samples(messages):
-            now = sample["at"]
-            for alert, (when, clear, lasts) in self.conditions(sample).items():
-                if when and alert not in raised:
-                    due.setdefault(alert, now + lasts)
-                # A value holds until the next sample replaces it.
-                if due.get(alert, math.inf) <= now and (when or held.get(alert)):
-                    events.append((due[alert] if held.get(alert) else now, "raised", alert))
-                    raised.add(alert)
-                if when is False or alert in raised:
-                    due.pop(alert, None)
-                if clear and alert in raised:
-                    events.append((now, "cleared", alert))
-                    raised.remove(alert)
-                held[alert] = when
-        return sorted(events)
+    def raise_alert(self, alert, at):
+        self.events.append((at, "raised", alert))
+        self.raised.add(alert)
+        del self.due[alert]
 
-    def trips(self, messages):
-        """Returns (start time, end time, top speed, metres) of each finished trip."""
-        trips, driven = [], []
-        runs = [list(group) for _, group in
-                itertools.groupby(counted_samples(messages), lambda each: each["speed"] > 0)]
-        for run, following in zip(runs, runs[1:] + [runs[-1][-1:]], strict=True):
-            if run[0]["speed"] > 0:
-                driven += run
-            elif driven:
-                driven.append(run[0])  # The drift of a standing car does not count.
-                if following[0]["at"] - run[0]["at"] > LASTS_MS:
-                    places = [self.place(each) for each in driven if has_fix(each)]
-                    trips.append((driven[0]["at"], run[0]["at"],
-                                  max(each["speed"] for each in driven),
-                                  sum(map(math.dist, places, places[1:]))))
-                    driven = []
-        return trips
+    def end_trip(self, reason):
+        trip, self.trip = self.trip, None
+        self.trips.append((trip["start"], trip["stop"] or trip["heard"], reason, trip["top"],
+                           trip["metres"]))
+        self.was_cut = not trip["stop"]
+
+    def wait(self, sample):
+        """Lets the time pass until the sample."""
+        now, trip = sample["at"], self.trip
+        for alert, due in list(self.due.items()):
+            if due < now and self.held[alert]:
+                self.raise_alert(alert, due)
+        if trip and trip["stop"]:
+            if now > trip["stop"] + LASTS_MS:
+                self.end_trip("stopped")
+        elif trip and now > trip["heard"] + SILENT_MS:
+            fix = self.fix_after(sample)
+            self.end_trip("silence" if fix and fix["at"] > trip["heard"] else "no_fix")
+
+    def fix_after(self, sample):
+        if "lat" not in sample:
+            return self.fix
+        last = self.last_fix
+        can_reach = not last or metres_on_earth(last, sample) <= 0.15 * (sample["at"] - last["at"])
+        is_fix = sample["valid"] and (sample["lat"], sample["lon"]) != (0, 0) and can_reach
+        return sample if is_fix else None
+
+    def take(self, sample, zones):
+        now = sample["at"]
+        self.wait(sample)
+        self.values.update(sample)
+        self.fix = self.fix_after(sample)
+        self.last_fix = self.fix or self.last_fix
+        self.travel(sample, self.fix if "lat" in sample else None)
+        for alert, (when, clear, lasts) in self.conditions(zones).items():
+            if when and alert not in self.raised and self.due.setdefault(alert, now + lasts) <= now:
+                self.raise_alert(alert, now)
+            if when is False:
+                self.due.pop(alert, None)
+            if clear and alert in self.raised:
+                self.events.append((now, "cleared", alert))
+                self.raised.remove(alert)
+            self.held[alert] = when
+
+    def travel(self, sample, fix):
+        speed, now = sample.get("speed"), sample["at"]
+        step = metres_on_earth(self.place, fix) if fix and self.place else 0
+        if not self.trip and speed and (fix or not self.was_cut):
+            self.trip = {"start": now, "heard": now, "stop": None, "top": 0, "metres": 0}
+        trip = self.trip
+        if not trip:
+            self.was_cut = self.was_cut and speed != 0
+            if fix and (not self.place or (step >= 50 and speed is not None)):
+                self.place = fix
+            return
+        if trip["stop"] and not speed:
+            return  # The drift of a standing car does not count.
+        trip["stop"] = now if speed == 0 else None
+        trip["top"] = max(trip["top"], speed or 0)
+        trip["has_moved"] = trip.get("has_moved") or speed
+        is_step = fix and (trip["has_moved"] or step >= (200 if speed == 0 else 50))
+        if is_step:
+            trip["metres"] += step
+            trip["has_moved"], self.place = speed, fix
+        if is_step or (fix and speed is not None):
+            trip["heard"] = now
+
+
+def late_pairs(events, live, gap_end):
+    """Late changes come in pairs, so that the present state of each alert stays as it is."""
+    for alert in {each[2] for each in events}:
+        changes = [each for each in events if each[2] == alert]
+        if len(changes) % 2:
+            at, kind, _ = changes[-1]
+            if at >= gap_end or (kind == "raised") == (alert in live.raised):
+                changes.pop()
+            else:
+                changes.append((gap_end, "cleared" if kind == "raised" else "raised", alert))
+        yield from changes
+
+
+def results(drive, zones):
+    """Returns the live and the late events, and the live and the late trips.
+
+    An event is (time, kind, alert). At one time, a clear comes before a raise.
+    A trip is (start time, end time, reason, top speed, metres).
+    """
+    car, late_events, late_trips = Car(), [], []
+    for sample in live_samples(drive.before):
+        car.take(sample, zones)
+    if car.trip:
+        car.end_trip("tags_changed")
+    for sample in live_samples(drive.after, car.values["at"]):
+        ends_gap = car.values["at"] < drive.late[0]["at"] < sample["at"]
+        car.wait(sample)
+        then = copy.deepcopy(car) if ends_gap else None
+        car.take(sample, zones)
+        if then:
+            then.events, then.trips = [], []
+            for each in [*drive.late, sample]:
+                then.take(each, zones)
+            late_events, late_trips = sorted(late_pairs(then.events, car, sample["at"])), then.trips
+    return sorted(car.events), late_events, car.trips, late_trips

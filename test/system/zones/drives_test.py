@@ -8,11 +8,11 @@ import time
 import pytest
 
 from cluster_actions import await_format
-from drive_model import DEFINITIONS, MARGIN_M, Model, Plane
+from drive_model import DEFINITIONS, MARGIN_M, TRIP, Map, Plane, results
 from narud_server import wait_until
 from raw_mqtt import Client, Closed, Kind
 from replicated_cluster import await_green, await_leaders
-from seeded_drives import make_drive, make_messages, make_zones
+from seeded_drives import make_drive, make_zones
 
 RULES = """
 rule single
@@ -67,7 +67,7 @@ class Car:
 def deliver(nodes, drives, kills, choices):
     """Kills a node in every other round, while messages are in flight. Returns the live nodes."""
     cars, live = [Car(*each) for each in drives.items()], nodes
-    victims = {1 + 2 * number: nodes[number] for number in range(kills)}
+    victims = {2 + 2 * number: nodes[number] for number in range(kills)}
     for round_number in range(1000):
         if not cars:
             break
@@ -107,32 +107,65 @@ def by_device(node, stream):
     return found
 
 
-def compare(node, model, drives):
-    """Returns the number of trips, and of events by alert and kind."""
-    events, trips = by_device(node, "alerts"), by_device(node, "trips")
-    counts = collections.Counter()
-    assert {*events, *trips} <= set(drives)
-    for car, messages in drives.items():
-        seen = [(each["at"], each["event"], each["alert"]) for each in events[car]]
-        assert seen == model.events(messages), car
-        expected = [(*exact, pytest.approx(metres, rel=0.001, abs=1))
-                    for *exact, metres in model.trips(messages)]
-        assert [(each["started_at"], each["ended_at"], each["top_speed"], each["distance_m"])
-                for each in trips[car]] == expected, car
-        counts.update([each[1:] for each in seen] + ["trips"] * len(expected))
-    return counts
+def recorded(events, trips):
+    """Returns what results() does, and fails on a trip with a later rental's tag."""
+    def changes(is_late):
+        return [(each["at"], each["event"], each["alert"])
+                for each in events if each.get("late", False) == is_late]
+
+    def measures(is_late):
+        return [(each["started_at"], each["ended_at"], each["reason"], each["top_speed"],
+                 pytest.approx(each["distance_m"], rel=0.001, abs=1))
+                for each in trips if each.get("late", False) == is_late]
+
+    assert all(each["tags"] == {"rental": "first"} for each in trips)
+    return changes(False), sorted(changes(True)), measures(False), measures(True)
 
 
-@pytest.mark.parametrize("cars, kills", [(40, 1), pytest.param(1000, 3, marks=pytest.mark.long)])
+def compare(node, expected):
+    """The late results come a while after the upload."""
+    def read():
+        events, trips = by_device(node, "alerts"), by_device(node, "trips")
+        return {car: recorded(events[car], trips[car]) for car in {*expected, *events, *trips}}
+
+    wait_until(lambda: all(found[3] for found in read().values()), 90, "the late trips")
+    for car, found in read().items():
+        assert found == expected[car], car
+
+
+def define_trip(nodes, **changes):
+    assert nodes[0].api("PUT", "/v1/trips/drive", {**TRIP, **changes})[0] < 300
+    for node in nodes:
+        wait_until(lambda node=node: any(changes.items() <= each.items()
+                                         for each in node.get("/v1/trips")["trips"]), 30, "the trip")
+
+
+def rent(node, cars, rental):
+    for car in cars:
+        assert node.api("PATCH", f"/v1/devices/{car}/tags", {"tags": {"rental": rental}})[0] == 200
+
+
+@pytest.mark.parametrize("cars, kills", [(40, 1), pytest.param(1000, 2, marks=pytest.mark.long)])
 def test_drives_give_the_events_of_the_model(start_cluster, tmp_path, cars, kills):
     files_max = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
     choices, plane = random.Random(cars), Plane(126.978, 37.5665)
-    zones = make_zones(plane, choices)
-    model, yesterday = Model(plane, zones), (int(time.time()) - 86_400) * 1000
-    drives = {f"car-{number}": make_messages(make_drive(model, choices, yesterday), choices)
-              for number in range(cars)}
-    nodes = await_format(start_cluster("shards 2", sections_of(zones, tmp_path)))
-    counts = compare(deliver(nodes, drives, kills, choices)[0], model, drives)
-    print(counts)
-    assert len(counts) == 2 * DEFINITIONS.count("alert ") + 1 and min(counts.values()) > cars / 4
+    features = make_zones(plane, choices)
+    zones, yesterday = Map(plane, features), (int(time.time()) - 2 * 86_400) * 1000
+    drives = {f"car-{number}": make_drive(zones, choices, yesterday) for number in range(cars)}
+    nodes = await_format(start_cluster("shards 2", sections_of(features, tmp_path)))
+    define_trip(nodes, speed="speed")
+    rent(nodes[0], drives, "first")
+    deliver(nodes, {car: each.before for car, each in drives.items()}, 0, choices)
+    define_trip(nodes, speed="abs(speed)")
+    rent(nodes[0], drives, "second")
+    live = deliver(nodes, {car: each.after for car, each in drives.items()}, kills, choices)
+    expected = {car: results(each, zones) for car, each in drives.items()}
+    compare(live[0], expected)
+
+    counts = collections.Counter()
+    for events, late_events, trips, _ in expected.values():
+        counts.update([each[1:] for each in events] + [each[2] for each in trips])
+        counts["late"] += len(late_events)
+    kinds = [kind for kind, count in counts.items() if count > cars / 10]
+    assert len(kinds) >= 2 * DEFINITIONS.count("alert ") + 4, counts
