@@ -170,7 +170,7 @@ void OperatorSimulation::follow_advice() {
   };
   if (after.has_majority && std::ranges::none_of(after.groups, is_blocked)) return;
   cluster::Directory forced = asked.file.directory;
-  cluster::abandon_member(forced, number, asked.node->wall());
+  cluster::abandon_member(forced, number, asked.node->wall_time(asked.node->time()));
   for (const auto& [other, machine] : members_) {
     crash(*machine);
     machine->file.directory = forced;

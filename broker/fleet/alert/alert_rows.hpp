@@ -137,8 +137,11 @@ struct OpenTrip {
   MeasurementTimes measured{};  // Of `start`, which can be older than the trip.
   WallMillis heard_at = 0;  // The last sample that has shown the trip to go on; 0 if not stored.
   std::optional<OdometerReading> odometer{};
-  std::uint64_t odometer_mm = 0;  // The distance by the odometer.
-  Bytes tags{};                   // A JSON object; empty if the definition carries none.
+  std::optional<OdometerReading> odd_odometer{};  // A jump, until the next reading explains it.
+  std::uint64_t odometer_mm = 0;                  // The distance by the odometer.
+  std::optional<GeoPosition>
+      before_jump{};  // Set while `last` is further from it than speeds explain.
+  Bytes tags{};       // A JSON object; empty if the definition carries none.
 
   template <class Archive>
   void fields(Archive& a) {
@@ -164,10 +167,11 @@ struct Parking {
   // Set if the last trip has ended while `begin` held; cleared when that no longer holds. Values
   // that are merely left over begin no trip meanwhile.
   bool was_cut = false;
+  Bytes tags{};  // As in OpenTrip, at the last report from there.
 
   template <class Archive>
   void fields(Archive& a) {
-    a(name, place, odometer, was_cut);
+    a(name, place, odometer, was_cut, tags);
   }
 };
 
@@ -179,7 +183,8 @@ struct TripState : TripRow {
   void fields(Archive& a) {
     TripRow::fields(a);
     for (OpenTrip& each : open)
-      a(each.measured, each.heard_at, each.odometer, each.odometer_mm, each.tags);
+      a(each.measured, each.heard_at, each.odometer, each.odd_odometer, each.odometer_mm,
+        each.before_jump, each.tags);
     a(parked);
   }
 };

@@ -10,6 +10,8 @@
 
 namespace naru::broker {
 
+inline constexpr std::uint64_t gap_step_ms_max = 300'000;  // A longer pause is always a gap.
+
 // The late samples that have given no trip or event, although they might have.
 struct LeftOutSamples {
   std::uint64_t count = 0;

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "broker/fleet/alert/alert_step.hpp"
 #include "broker/fleet/alert/gap_filling.hpp"
 #include "broker/fleet/alert/watch_step.hpp"
 #include "storage/base/archive.hpp"
@@ -11,7 +12,7 @@
 namespace naru::broker {
 namespace {
 
-constexpr std::uint64_t usual_ms_min = 2'000, step_ms_max = 300'000;
+constexpr std::uint64_t usual_ms_min = 2'000;
 constexpr std::size_t gaps_max = 4, gap_bytes_max = 8'192;
 constexpr WallMillis gap_age_max = 604'800'000;
 // How long an upload must pause before its samples run: if they follow the start of their gap, and
@@ -21,13 +22,13 @@ constexpr std::uint64_t wait_ms_for_rest = 3'600'000;  // Of an upload that has 
 
 // Returns the longest pause that is no gap.
 std::uint64_t step_ms_of(const TimelineRow& timeline) {
-  return std::min(std::max(timeline.usual_ms, usual_ms_min) * 3 / 2, step_ms_max);
+  return std::min(std::max(timeline.usual_ms, usual_ms_min) * 3 / 2, gap_step_ms_max);
 }
 
 // After the first pause it rises slowly, so that one gap does not hide the next.
 std::uint64_t usual_ms_after(const TimelineRow& timeline, std::uint64_t pause_ms) {
   const std::uint64_t usual = std::max(timeline.usual_ms, usual_ms_min);
-  pause_ms = std::clamp(pause_ms, usual_ms_min, step_ms_max);
+  pause_ms = std::clamp(pause_ms, usual_ms_min, gap_step_ms_max);
   if (2 * pause_ms > 3 * usual)
     return timeline.usual_ms == 0 ? pause_ms : std::min(pause_ms, 2 * usual);
   return 3 * pause_ms < 2 * usual ? pause_ms : usual;
@@ -101,11 +102,12 @@ void BacklogStep::before_merge(const DeviceState& state, const StateLeaves& valu
           std::ranges::none_of(values, is_input))
         continue;
       const WallMillis newest = newest_input_time(context_, each, state.reported);
-      is_late = is_late || newest > at;
+      if (newest > at && !is_taken && !report_passed_alarm(each, state, values, at, newest))
+        is_late = true;
       if (newest + step_ms_of(timeline) < at) paused[newest].push_back(each.id);
     }
   }
-  if (is_late && !is_taken && !sample.is_in_doubt && !sample.is_duplicate) leave_out(at);
+  if (is_late && !sample.is_in_doubt && !sample.is_duplicate) leave_out(at);
   for (auto& [from, definitions] : paused) {
     Gap& gap = backlog_.opened.emplace_back(snapshot(state, std::move(definitions), at));
     gap.reached = from;
@@ -114,6 +116,36 @@ void BacklogStep::before_merge(const DeviceState& state, const StateLeaves& valu
   if (replaced.newest_at == 0 || replaced.newest_at >= at) return;
   const std::uint64_t usual = usual_ms_after(timeline, at - replaced.newest_at);
   if (std::exchange(timeline.usual_ms, usual) != usual) backlog_.has_changed_timeline = true;
+}
+
+// The alert has been closed since its last change, so a sample after that is no repeat.
+bool BacklogStep::report_passed_alarm(const CompiledDefinition& alert, const DeviceState& state,
+                                      const StateLeaves& values, WallMillis at, WallMillis newest) {
+  const auto is_input = [&](const StateLeaf& leaf) {
+    return context_.set.is_input(alert, leaf.path);
+  };
+  const auto may_have_run = [at](const Gap& gap) { return gap.is_filling && at <= gap.reached; };
+  if (alert.is_trip || live_.last_change_at(alert.id) >= at ||
+      std::ranges::none_of(state.reported.removals(), is_input) ||
+      std::ranges::count(live_.alerts.open, alert.name, &OpenAlert::name) != 0 ||
+      std::ranges::any_of(backlog_.row.gaps, may_have_run))
+    return false;
+  DeviceState alone;
+  StateUpdate update;
+  update.reported = values;
+  alone.merge(update, at, StateSection::Order::wins_ties);
+  const std::vector<std::uint64_t> definitions{alert.id};
+  WatchContext context = context_;
+  context.late_for = &definitions;
+  DeviceWatch watch;
+  reading_.read(context.set, alone.reported, alone.fixes, at);
+  WatchStep{context, reading_, watch}.on_sample({{at}});
+  if (watch.events.empty()) return false;
+  live_.add_event(std::move(watch.events.front()));
+  live_.add_event(forced_alert_event(alert.name, context.device, AlertEvent::Kind::cleared, newest,
+                                     "gap_ended", true));
+  live_.note_change(alert.id, {at});
+  return true;
 }
 
 Gap BacklogStep::snapshot(const DeviceState& state, std::vector<std::uint64_t> definitions,

@@ -52,6 +52,10 @@ class BacklogStep {
  private:
   // Returns false if no gap contains the time.
   bool take_late(const StateLeaves& values, WallMillis at);
+  // For a late sample outside all gaps, with a field that newer ones have removed, such as an SOS.
+  // Returns true if it raises the alert by itself. That is reported with its clear at `newest`.
+  bool report_passed_alarm(const CompiledDefinition& alert, const DeviceState& state,
+                           const StateLeaves& values, WallMillis at, WallMillis newest);
   Gap snapshot(const DeviceState& state, std::vector<std::uint64_t> definitions, WallMillis to);
   bool make_room(WallMillis newest);
   void leave_out(WallMillis at);

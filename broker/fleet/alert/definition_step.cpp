@@ -33,7 +33,7 @@ DefinitionStep::DefinitionStep(const WatchContext& its_context, const StateReadi
       sample(its_sample),
       scope_(context.device, context.conditions, reading.position(), true) {
   scope_.set_time(now());
-  if (context.is_late() && context.set.reads_tags()) scope_.set_tags(context.tags_at(now()));
+  if (context.tag_history_row != nullptr) scope_.set_tags(context.tags_at(now()));
 }
 
 WallMillis DefinitionStep::now() const {
@@ -61,15 +61,19 @@ DefinitionStep::Truth DefinitionStep::test(const std::optional<Expression>& cond
   const std::span<const JsonSpan> values{values_.data(), values_.size()};
   Truth truth = scope_.test(*condition, values);
   // A null that the device has reported is a value, as in a rule.
-  const auto inputs = values.first(definition_->condition_inputs);
-  const auto has = [&](JsonSpan::Kind kind) {
-    return std::ranges::count(inputs, kind, &JsonSpan::kind) != 0;
-  };
-  if (truth || !has(JsonSpan::Kind::null) || has(JsonSpan::Kind::missing)) return truth;
+  if (truth || !has_reported_null()) return truth;
   scope_.set_strict(false);
   truth = scope_.test(*condition, values);
   scope_.set_strict(true);
   return truth;
+}
+
+bool DefinitionStep::has_reported_null() const {
+  const std::span inputs{values_.data(), definition_->condition_inputs};
+  const auto has = [&](JsonSpan::Kind kind) {
+    return std::ranges::count(inputs, kind, &JsonSpan::kind) != 0;
+  };
+  return has(JsonSpan::Kind::null) && !has(JsonSpan::Kind::missing);
 }
 
 Value DefinitionStep::evaluate(const std::optional<Expression>& expression) {

@@ -51,6 +51,8 @@ class DefinitionStep {
   WallMillis now() const;
 
   Truth test(const std::optional<Expression>& condition);
+  // Returns true if all fields of the conditions were reported, and one of them as null.
+  bool has_reported_null() const;
   Value evaluate(const std::optional<Expression>& expression);
   const std::optional<DeviceScope::Lookup>& nearest_zone() const { return scope_.nearest_zone(); }
   // Returns the inputs as a JSON object.

@@ -87,6 +87,11 @@ void DeviceWatch::note_change(std::uint64_t definition, const SampleStamp& sampl
   alerts.changes.push_back({definition, sample});
 }
 
+WallMillis DeviceWatch::last_change_at(std::uint64_t definition) const {
+  const auto change = std::ranges::find(alerts.changes, definition, &LastChange::definition);
+  return change != alerts.changes.end() ? change->sample.at : 0;
+}
+
 bool DeviceWatch::is_repeat(std::uint64_t definition, const SampleNote& sample) const {
   if (!sample.is_duplicate && !sample.is_in_doubt) return false;
   const auto change = std::ranges::find(alerts.changes, definition, &LastChange::definition);

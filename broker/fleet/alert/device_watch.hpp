@@ -90,6 +90,7 @@ struct DeviceWatch {
 
   void add_event(AlertEvent event);
   void note_change(std::uint64_t definition, const SampleStamp& sample);
+  WallMillis last_change_at(std::uint64_t definition) const;  // 0 if there was none.
   bool is_repeat(std::uint64_t definition, const SampleNote& sample) const;
   // Returns false for a sample of a batch that only the samples after it should speak for.
   // `is_known_time` says that the state had values of its time or later before the batch.

@@ -32,7 +32,8 @@ GapFilling::GapFilling(const WatchContext& context, StateReading& reading, Devic
   run_.watch = {std::move(gap.alerts), std::move(gap.trips)};
   const auto is_lost = [this](std::uint64_t definition) {
     const auto joined = std::ranges::find(gap_.joined.open, definition, &OpenTrip::definition);
-    const bool is_recorded = joined != gap_.joined.open.end() && joined->started_at < gap_.to &&
+    const bool is_recorded = joined != gap_.joined.open.end() &&
+                             (joined->started_at < gap_.to || has_long_lead_in(*joined)) &&
                              find_live(*joined) == nullptr;
     return is_recorded || context_.set.find(definition) == nullptr;
   };
@@ -74,7 +75,13 @@ void GapFilling::take_events() {
 }
 
 void GapFilling::finish(bool is_final) {
-  if (is_final || gap_.reached + gap_.step_ms >= gap_.to) {
+  // A tracker reports less often once the car stands.
+  const auto is_parked = [this](const OpenTrip& trip) {
+    return run_.watch.find_pending(trip.definition) != nullptr && find_joined(trip.name) == nullptr;
+  };
+  const std::vector<OpenTrip>& trips = run_.watch.trips.open;
+  const bool has_parked = !trips.empty() && std::ranges::all_of(trips, is_parked);
+  if (is_final || gap_.reached + (has_parked ? gap_step_ms_max : gap_.step_ms) >= gap_.to) {
     step(run_, gap_.last_sample, gap_.to);
     take_events();
     close_alerts();
@@ -104,6 +111,9 @@ void GapFilling::finish(bool is_final) {
 
 void GapFilling::pair_alert_event(AlertEvent event) {
   const auto first = std::ranges::find(gap_.held, event.name, &AlertEvent::name);
+  const auto alert =
+      std::ranges::find(context_.set.alerts(), event.name, &CompiledDefinition::name);
+  if (live_.last_change_at(alert->id) < event.at) live_.note_change(alert->id, {event.at});
   if (first == gap_.held.end()) return gap_.held.push_back(std::move(event));
   live_.add_event(std::move(*first));
   live_.add_event(std::move(event));
@@ -165,7 +175,7 @@ void GapFilling::split(OpenTrip& joined) {
   if (stop != nullptr && stop->since <= gap_.to) {  // The device has not moved since the gap.
     const Bytes name = trip->name;
     live_.cancel(trip->definition);
-    live_.parking(name) = {name, trip->last, trip->odometer};
+    live_.parking(name) = {name, trip->last, trip->odometer, false, trip->tags};
     for (TripState* const state : {&live_.trips, &gap_.joined})
       std::erase_if(state->open, [&](const OpenTrip& each) { return each.name == name; });
     return;

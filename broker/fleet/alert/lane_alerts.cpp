@@ -79,6 +79,14 @@ std::vector<LateSample> LaneAlerts::drop_backlog(LaneState& lane, BytesView devi
   return rows_of(lane, device).take_waiting(backlog, unit);
 }
 
+void LaneAlerts::run_waiting(LaneState& lane, BytesView device, WatchDraft& draft,
+                             UnitDraft& unit) {
+  Backlog& backlog = load_backlog(lane, device, draft);
+  if (backlog.timeline.waiting_rows == 0) return;
+  std::vector<LateSample> waiting = rows_of(lane, device).take_waiting(backlog, unit);
+  BacklogStep{context_of(lane, device), reading_, draft.watch, backlog}.fill(std::move(waiting));
+}
+
 bool LaneAlerts::is_ordinary(LaneState& lane, BytesView device, const SampleNote& sample,
                              const ReplacedValues& replaced) const {
   if (!sample.is_device_time || !stores_details()) return true;
@@ -130,6 +138,7 @@ void LaneAlerts::on_tags_changed(LaneState& lane, BytesView device, const Device
   }
   const WallMillis newest = newest_time(state.reported.leaves(), context_.wall + clock_tolerance);
   WatchDraft draft = load(lane, device);
+  run_waiting(lane, device, draft, unit);
   observe(lane, device, state, {{std::max(context_.wall, newest)}, SampleNote::Kind::tags}, draft);
   store(lane, device, std::move(draft), unit);
 }
@@ -341,11 +350,7 @@ Bytes LaneAlerts::end_trip(BytesView device, BytesView trip, std::uint64_t reque
   }
   WatchDraft draft = load(lane, device);
   UnitDraft unit{context_.units};
-  // The samples that have arrived belong to the trip.
-  if (Backlog& backlog = load_backlog(lane, device, draft); backlog.timeline.waiting_rows != 0) {
-    std::vector<LateSample> waiting = rows_of(lane, device).take_waiting(backlog, unit);
-    BacklogStep{context_of(lane, device), reading_, draft.watch, backlog}.fill(std::move(waiting));
-  }
+  run_waiting(lane, device, draft, unit);
   Bytes record;
   if (draft.watch.find_trip(trip) != nullptr) {
     broker::end_trip(draft.watch, trip, device, TripEnd::requested, false);
@@ -374,7 +379,7 @@ LaneAlerts::Erased LaneAlerts::erase_between(LaneState& lane, BytesView device, 
     if (from <= context_.wall) timeline.erased.add({from, std::min(to, context_.wall)});
   }
   watch.alerts.visits.clear();
-  for (Parking& each : watch.trips.parked) each = {each.name, {}, {}, each.was_cut};
+  for (Parking& each : watch.trips.parked) each = {each.name, {}, {}, each.was_cut, each.tags};
   const auto overlaps = [&](const OpenTrip& trip) {
     return trip.started_at <= to && from <= context_.wall;
   };

@@ -104,6 +104,8 @@ class LaneAlerts {
   // Deletes the gaps and the samples that wait, and returns those.
   std::vector<LateSample> drop_backlog(LaneState& lane, BytesView device, WatchDraft& draft,
                                        UnitDraft& unit) const;
+  // Call before a trip is ended from outside: the late samples that have arrived belong to it.
+  void run_waiting(LaneState& lane, BytesView device, WatchDraft& draft, UnitDraft& unit);
   WatchContext context_of(const LaneState& lane, BytesView device) const;
   Device& remember(LaneId lane, BytesView device);
   void forget(LaneId lane, BytesView device);

@@ -19,6 +19,8 @@ constexpr double drift_m = 50, drift_at_rest_m = 200;
 // How far a vehicle can get before the report that begins its trip. From further away it was
 // carried, as on a ferry.
 constexpr double lead_in_m_max = 9'000;
+// The same after a change of tags, when a longer way may be the last renter's.
+constexpr double handover_m_max = 1'000;
 // The reports of a backlog can arrive together, and be this far apart.
 constexpr std::uint64_t untimed_step_ms = 600'000;
 
@@ -39,9 +41,12 @@ Bytes trip_place_json(const std::optional<GeoPosition>& place) {
   return json.finish();
 }
 
-// An odometer that has not moved may just not have been reported.
+// An odometer that is far behind the fixes is stuck, or has not been reported.
 void write_trip_measures(const OpenTrip& trip, JsonObjectWriter& json) {
-  const bool is_by_odometer = trip.odometer && (trip.odometer_mm != 0 || !trip.last);
+  constexpr std::uint64_t lag_mm_max = 1'000'000;
+  const bool keeps_up =
+      trip.odometer_mm != 0 && trip.distance_mm <= 2 * trip.odometer_mm + lag_mm_max;
+  const bool is_by_odometer = trip.odometer && (keeps_up || !trip.last);
   const bool is_known = is_by_odometer || trip.last;
   const std::uint64_t mm = is_by_odometer ? trip.odometer_mm : trip.distance_mm;
   json.raw("distance_m", is_known ? std::to_string((mm + 500) / 1000) : "");
@@ -69,6 +74,40 @@ AlertEvent trip_event(const OpenTrip& trip, BytesView device, WallMillis ended_a
           json.finish(), std::move(measured), trip.started_at,        is_late};
 }
 
+std::uint64_t millimetres(double metres) {
+  return static_cast<std::uint64_t>(std::llround(metres * 1000));
+}
+
+// Takes the top speed for metres a second, the largest of the usual units.
+bool is_beyond_speed(const OpenTrip& trip, const GeoPosition& from, GeoPoint to,
+                     const TripSample& sample) {
+  constexpr double slack_m = 500;
+  const double seconds = static_cast<double>(millis_since(from.at, sample)) / 1000;
+  return !trip.top_speed.empty() &&
+         metres_between(from.point(), to) > slack_m + nearest_double(trip.top_speed) * seconds;
+}
+
+// A jump that the next fix takes back was a wild fix, although a vehicle could have got there.
+void undo_jump(OpenTrip& trip, GeoPosition& last, GeoPoint to, const TripSample& sample) {
+  if (!trip.before_jump || to == last.point()) return;
+  const GeoPosition before = *trip.before_jump;
+  trip.before_jump.reset();
+  const double jump = metres_between(before.point(), last.point());
+  if (is_beyond_speed(trip, before, to, sample) || 2 * metres_between(before.point(), to) > jump)
+    return;
+  trip.distance_mm -= std::min(trip.distance_mm, millimetres(jump));
+  last = before;
+}
+
+// An odometer can count in kilometres. One from before the trip also has the lead-in.
+bool can_rise(const OpenTrip& trip, const OdometerReading& from, std::uint64_t to_mm,
+              const TripSample& sample) {
+  constexpr std::uint64_t mm_per_ms_max = 150;
+  const double slack_m = from.at < trip.started_at ? lead_in_m_max : 1'000;
+  const std::uint64_t millis = millis_since(std::max(from.at, trip.started_at), sample);
+  return to_mm > from.mm && to_mm - from.mm <= millimetres(slack_m) + millis * mm_per_ms_max;
+}
+
 // Returns false if the step is drift.
 bool add_step(OpenTrip& trip, GeoPosition& last, GeoPoint to, const TripSample& sample,
               bool is_stopping) {
@@ -82,7 +121,9 @@ bool add_step(OpenTrip& trip, GeoPosition& last, GeoPoint to, const TripSample& 
                              ? step <= lead_in_m_max
                              : can_fly(last.point(), to, millis_since(last.at, sample));
   if (is_driven) {
-    trip.distance_mm += static_cast<std::uint64_t>(std::llround(step * 1000));
+    trip.distance_mm += millimetres(step);
+    if (last.at >= trip.started_at && is_beyond_speed(trip, last, to, sample))
+      trip.before_jump = last;
   } else if (trip.distance_mm == 0) {
     trip.start.reset();
   }
@@ -121,6 +162,7 @@ bool extend_trip(OpenTrip& trip, const TripSample& sample, bool is_stopping) {
   }
   if (is_moving && !std::exchange(trip.has_moved, true)) is_changed = true;
   if (!sample.position) return is_changed;
+  if (trip.last) undo_jump(trip, *trip.last, *sample.position, sample);
   if (trip.last && !add_step(trip, *trip.last, *sample.position, sample, is_stopping)) {
     // A fix within the trip confirms the parking place, so the next step is judged by its time.
     if (trip.last->at >= trip.started_at || sample.position_at < trip.started_at) return is_changed;
@@ -137,19 +179,54 @@ bool extend_trip(OpenTrip& trip, const TripSample& sample, bool is_stopping) {
   return true;
 }
 
-// A reading that falls, or rises faster than a vehicle drives, is a glitch and is skipped.
+// A reading that falls, or rises faster than a vehicle drives, does not count. If the next one goes
+// on from it, the odometer was reset or has caught up with a way before the trip.
 bool read_odometer(OpenTrip& trip, const TripSample& sample) {
-  constexpr std::uint64_t mm_per_ms_max = 400;
   if (!sample.odometer_mm) return false;
-  if (trip.odometer) {
-    const std::uint64_t millis = millis_since(std::max(trip.odometer->at, trip.started_at), sample);
-    const auto reach = static_cast<std::uint64_t>(lead_in_m_max) * 1000 + millis * mm_per_ms_max;
-    if (*sample.odometer_mm <= trip.odometer->mm || *sample.odometer_mm - trip.odometer->mm > reach)
-      return false;
-    trip.odometer_mm += *sample.odometer_mm - trip.odometer->mm;
+  const OdometerReading reading{*sample.odometer_mm, sample.at};
+  const std::optional<OdometerReading> known = trip.odometer, odd = trip.odd_odometer;
+  if ((known && reading.mm == known->mm) || (odd && reading.mm == odd->mm)) return false;
+  if (known) {
+    const bool follows_known = can_rise(trip, *known, reading.mm, sample);
+    const bool follows_odd = odd && can_rise(trip, *odd, reading.mm, sample);
+    if (follows_odd && (odd->mm > known->mm || !follows_known)) {
+      // A fall within the trip's own count takes back a spike.
+      if (odd->mm < known->mm && known->mm - odd->mm <= trip.odometer_mm)
+        trip.odometer_mm -= known->mm - odd->mm;
+      trip.odometer_mm += reading.mm - odd->mm;
+    } else if (follows_known) {
+      trip.odometer_mm += reading.mm - known->mm;
+    } else {
+      trip.odd_odometer = reading;
+      return true;
+    }
   }
-  trip.odometer = {*sample.odometer_mm, sample.at};
+  trip.odometer = reading;
+  trip.odd_odometer.reset();
   return true;
+}
+
+void leave_parking(OpenTrip& trip, const Parking& parking, const TripSample& sample) {
+  const bool has_same_tags = parking.tags == trip.tags;
+  if (parking.place &&
+      (has_same_tags || (sample.position && metres_between(parking.place->point(),
+                                                           *sample.position) <= handover_m_max))) {
+    trip.start = trip.last = parking.place;
+    trip.measured.add(parking.place->at);
+  }
+  if (parking.odometer && (has_same_tags || sample.odometer_mm.value_or(0) <=
+                                                parking.odometer->mm + millimetres(handover_m_max)))
+    trip.odometer = parking.odometer;
+}
+
+bool has_long_lead_in(const OpenTrip& trip) {
+  return std::max(trip.distance_mm, trip.odometer_mm) > millimetres(handover_m_max);
+}
+
+std::optional<bool> stays_put(const OpenTrip& trip, const TripSample& sample, bool is_stopping) {
+  if (!trip.last || !sample.position) return std::nullopt;
+  return metres_between(trip.last->point(), *sample.position) <
+         (is_stopping ? drift_at_rest_m : drift_m);
 }
 
 Bytes open_trip_json(const OpenTrip& trip, BytesView device) {
@@ -171,7 +248,7 @@ void end_trip(DeviceWatch& watch, BytesView name, BytesView device, TripEnd reas
   const WallMillis moved_at = std::max(trip->heard_at, trip->last ? trip->last->at : 0);
   watch.add_event(trip_event(*trip, device, stopped_at.value_or(moved_at), reason, is_late));
   watch.cancel(trip->definition);
-  watch.parking(trip->name) = {trip->name, trip->last, trip->odometer, !stopped_at};
+  watch.parking(trip->name) = {trip->name, trip->last, trip->odometer, !stopped_at, trip->tags};
   watch.trips.open.erase(trip);
   watch.has_changed_trips = true;
 }

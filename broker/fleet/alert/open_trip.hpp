@@ -31,6 +31,12 @@ enum class TripEnd : std::uint8_t {
 // `is_stopping` is set for the sample at which `end` becomes true.
 bool extend_trip(OpenTrip& trip, const TripSample& sample, bool is_stopping);
 bool read_odometer(OpenTrip& trip, const TripSample& sample);
+// Starts a new trip at the parking place, unless the way from there may belong to other tags.
+void leave_parking(OpenTrip& trip, const Parking& parking, const TripSample& sample);
+// For a trip that has just begun: returns true if it has counted more than the way from a car park.
+bool has_long_lead_in(const OpenTrip& trip);
+// Returns whether the fix is within the drift around the last one, or nothing without both.
+std::optional<bool> stays_put(const OpenTrip& trip, const TripSample& sample, bool is_stopping);
 // Keeps the higher one. `speed` is a JSON number, or empty.
 void raise_top_speed(OpenTrip& trip, BytesView speed);
 

@@ -67,6 +67,10 @@ void stay_parked(DefinitionStep& step, const TripSample& sample, bool has_stoppe
     parking.odometer = {*sample.odometer_mm, sample.at};
     is_changed = true;
   }
+  if (step.sample->kind == SampleNote::Kind::report && has_stopped) {
+    const Bytes tags = step.describe_tags(sample.at);
+    if (std::exchange(parking.tags, tags) != tags) is_changed = true;
+  }
   if (is_changed && step.context.stores_details) step.watch.has_changed_trips = true;
 }
 
@@ -77,11 +81,10 @@ OpenTrip* begin_trip(DefinitionStep& step, const TripSample& sample) {
   if (parking.was_cut && !has_left(parking, sample) &&
       !shows_activity(step, parking.place.has_value()))
     return nullptr;
-  OpenTrip trip{definition.name, definition.id, sample.at, parking.place, parking.place};
-  if (trip.start) trip.measured.add(trip.start->at);
+  OpenTrip trip{definition.name, definition.id, sample.at};
   trip.heard_at = sample.at;
-  trip.odometer = parking.odometer;
   trip.tags = step.describe_tags(sample.at);
+  leave_parking(trip, parking, sample);
   std::erase_if(step.watch.trips.parked,
                 [&](const Parking& each) { return each.name == definition.name; });
   step.watch.has_changed_alerts = step.watch.has_changed_trips = true;
@@ -145,6 +148,9 @@ void apply_to_trip(DefinitionStep& step) {
   if (trip == nullptr && begins == true && ends != true) trip = begin_trip(step, sample);
   if (trip == nullptr) return stay_parked(step, sample, begins == false || ends == true);
 
+  // Some trackers report no speed while the car stands.
+  if (!ends && definition.for_ms != 0 && step.has_reported_null())
+    ends = stays_put(*trip, sample, step.watch.find_pending(definition.id) != nullptr);
   const bool goes_on = measure_trip(step, *trip, sample, ends);
   if (const auto stopped_at = ends ? step.follow(ends) : std::nullopt)
     return finish_trip(step, TripEnd::stopped, stopped_at);

@@ -329,7 +329,9 @@ def test_imports_resolve_from_a_root(start_broker, join, tmp_path, root):
         (tmp_path / path).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / path).write_text(PROTO3 + text)
     lines = f"payload protobuf\nproto_file {tmp_path}/fleet/report.proto"
-    server = start_broker("", rule("cars", lines + f"\nproto_path {tmp_path}/vendor" * (root != ".")))
+    if root != ".":
+        lines += f"\nproto_path {tmp_path}/{root}"
+    server = start_broker("", rule("cars", lines))
     join(server).publish("cars", bytes.fromhex("0a020803"), 1)
     assert json.loads(server.records("cars")[0]["payload"]) == {"at": {"floor": 3}}
 
@@ -341,7 +343,8 @@ def test_one_message_holds_many_vehicles(start_broker, join):
     buses = [{"vehicle": {"id": f"bus{number % 5}"}, "speed": number} for number in range(10)]
     feed = {"id": "gateway", "entity": [*buses, {"speed": 99}]}
     assert join(server).publish("feed", json.dumps(feed), 1).code < 0x80
-    stored = [(each["key"], json.loads(each["payload"])["speed"]) for each in server.records("buses")]
+    stored = [(each["key"], json.loads(each["payload"])["speed"])
+              for each in server.records("buses")]
     assert sorted(stored) == sorted((each["vehicle"]["id"], each["speed"]) for each in buses)
     for number in range(5):
         assert server.get(f"/v1/devices/bus{number}/state")["reported"]["speed"] == number + 5

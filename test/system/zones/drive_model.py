@@ -190,17 +190,26 @@ class Car:
             if fix and (not self.place or (step >= 50 and speed is not None)):
                 self.place = fix
             return
-        if trip["stop"] and not speed:
+        stands = self.stands()
+        if trip["stop"] and stands is not False:
             return  # The drift of a standing car does not count.
-        trip["stop"] = now if speed == 0 else None
+        trip["stop"] = now if stands else None
         trip["top"] = max(trip["top"], speed or 0)
         trip["has_moved"] = trip.get("has_moved") or speed
-        is_step = fix and (trip["has_moved"] or step >= (200 if speed == 0 else 50))
+        arrives = stands and speed is None and trip["metres"]
+        is_step = fix and (trip["has_moved"] or arrives or step >= (200 if speed == 0 else 50))
         if is_step:
             trip["metres"] += step
             trip["has_moved"], self.place = speed, fix
         if is_step or (fix and speed is not None):
             trip["heard"] = now
+
+    def stands(self):
+        """If the speed is null, the fixes decide."""
+        if self.values["speed"] is not None:
+            return self.values["speed"] == 0
+        drift = 200 if self.trip["stop"] else 50
+        return self.fix and self.place and metres_on_earth(self.place, self.fix) < drift
 
 
 def late_pairs(events, live, gap_end):

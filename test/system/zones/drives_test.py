@@ -136,8 +136,8 @@ def compare(node, expected):
 def define_trip(nodes, **changes):
     assert nodes[0].api("PUT", "/v1/trips/drive", {**TRIP, **changes})[0] < 300
     for node in nodes:
-        wait_until(lambda node=node: any(changes.items() <= each.items()
-                                         for each in node.get("/v1/trips")["trips"]), 30, "the trip")
+        wait_until(lambda node=node: any(
+            changes.items() <= each.items() for each in node.get("/v1/trips")["trips"]), 30, "trip")
 
 
 def rent(node, cars, rental):

@@ -24,8 +24,15 @@ def iso(second):
 
 
 def traccar(at, speed, lat, fixed_at, **attributes):
-    position = {"deviceTime": iso(at), "fixTime": iso(fixed_at), "valid": True, "latitude": lat,
-                "longitude": LON, "speed": speed / 1.852, "attributes": attributes}
+    position = {
+        "deviceTime": iso(at),
+        "fixTime": iso(fixed_at),
+        "valid": True,
+        "latitude": lat,
+        "longitude": LON,
+        "speed": speed / 1.852,
+        "attributes": attributes,
+    }
     return [("traccar/positions", {"position": position, "device": {"uniqueId": "car"}})]
 
 
@@ -41,18 +48,23 @@ def flespi(at, speed, lat, fixed_at):
 
 
 def tesla(at, speed, lat):
-    values = {"VehicleSpeed": {"doubleValue": speed},
-              "Location": {"locationValue": {"latitude": lat, "longitude": LON}}}
+    values = {
+        "VehicleSpeed": {"doubleValue": speed},
+        "Location": {"locationValue": {"latitude": lat, "longitude": LON}},
+    }
     data = [{"key": key, "value": value} for key, value in values.items()]
     return [("tesla/records", {"vin": "car", "createdAt": iso(at), "data": data})]
 
 
 def fleetwise(upload, at, speed, lat):
-    signals = [{"signal_id": number, "double_value": value}
-               for number, value in enumerate((speed, lat, LON), 1)]
+    signals = [
+        {"signal_id": number, "double_value": value}
+        for number, value in enumerate((speed, lat, LON), 1)
+    ]
     message = upload(collection_event_time_ms_epoch=at * 1000, captured_signals=signals)
-    return [("fleetwise/vehicles/car/signals",
-             bytes(snappy.compress_raw(message.SerializeToString())))]
+    return [
+        ("fleetwise/vehicles/car/signals", bytes(snappy.compress_raw(message.SerializeToString())))
+    ]
 
 
 # These keep reporting in the garage, with their last speed and position.
@@ -60,21 +72,35 @@ WITHOUT_FIX = {"traccar": traccar, "teltonika": teltonika, "flespi": flespi}
 SILENT = {
     "tesla": tesla,
     "owntracks": lambda at, speed, lat: [
-        ("owntracks/a/car", {"_type": "location", "tst": at, "lat": lat, "lon": LON, "vel": speed})],
+        ("owntracks/a/car", {"_type": "location", "tst": at, "lat": lat, "lon": LON, "vel": speed})
+    ],
     "ruptela": lambda at, speed, lat: [
-        ("ruptela/car/data", {"ts": at, "pos": {"lat": lat * 1e7, "lon": LON * 1e7, "spd": speed}})],
+        ("ruptela/car/data", {"ts": at, "pos": {"lat": lat * 1e7, "lon": LON * 1e7, "spd": speed}})
+    ],
     "socar": lambda at, speed, lat: [
-        ("report/car", {"type": "kinematic", "device_no": "car", "measurements": [
-            {"timestamp_iso": iso(at), "speed": speed, "lat": lat, "lon": LON}]})],
+        (
+            "report/car",
+            {
+                "type": "kinematic",
+                "device_no": "car",
+                "measurements": [
+                    {"timestamp_iso": iso(at), "speed": speed, "lat": lat, "lon": LON}
+                ],
+            },
+        )
+    ],
     "ovms": lambda _, speed, lat: [
         (f"ovms/a/car/metric/v/p/{name}", value)
-        for name, value in (("latitude", lat), ("longitude", LON), ("speed", speed))],
+        for name, value in (("latitude", lat), ("longitude", LON), ("speed", speed))
+    ],
     "teslamate": lambda _, speed, lat: [
         ("teslamate/cars/1/location", {"latitude": lat, "longitude": LON}),
-        ("teslamate/cars/1/speed", speed)],
+        ("teslamate/cars/1/speed", speed),
+    ],
     "tesla-mqtt": lambda _, speed, lat: [
         ("telemetry/car/v/Location", {"latitude": lat, "longitude": LON}),
-        ("telemetry/car/v/VehicleSpeed", speed)],
+        ("telemetry/car/v/VehicleSpeed", speed),
+    ],
 }
 
 
@@ -126,9 +152,16 @@ def test_an_example_has_two_trips_around_a_night(start_broker, join, tmp_path, n
 
     wait_until(lambda: len(broker.records("trips")) >= 2, what="the trips")
     trips = [json.loads(each["payload"]) for each in broker.records("trips")]
-    assert [(round((each["ended_at"] - each["started_at"]) / 60_000), round(each["distance_m"], -1),
-             each["top_speed"], each["reason"]) for each in trips] == [
-        (9, 10_000, 60, "no_fix" if name in WITHOUT_FIX else "silence"), (4, 5_000, 60, "stopped")]
+    has_no_fix = name in WITHOUT_FIX or name == "ovms"  # Its first message is half a position.
+    assert [
+        (
+            round((each["ended_at"] - each["started_at"]) / 60_000),
+            round(each["distance_m"], -1),
+            each["top_speed"],
+            each["reason"],
+        )
+        for each in trips
+    ] == [(9, 10_000, 60, "no_fix" if has_no_fix else "silence"), (4, 5_000, 60, "stopped")]
     events = [json.loads(each["payload"])["event"] for each in broker.records("alerts")]
     assert events == ["raised", "cleared"] * 2
 

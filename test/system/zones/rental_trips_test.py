@@ -34,8 +34,10 @@ class Fleet:
         self.change("PATCH", "devices/car/tags", {"tags": {"rental": rental}})
 
     def listed(self, kind, *fields):
-        return [tuple(each.get(field) for field in fields)
-                for each in self.node.get(f"/v1/devices/car/{kind}?from=0")[kind]]
+        return [
+            tuple(each.get(field) for field in fields)
+            for each in self.node.get(f"/v1/devices/car/{kind}?from=0")[kind]
+        ]
 
 
 @pytest.fixture
@@ -89,19 +91,46 @@ def test_a_change_of_tags_counts_at_once(fleet):
     assert fleet.listed("events", "event", "tags") == [("raised", {"rental": "r2"})]
 
 
+@pytest.mark.parametrize(("is_seen_parked", "metres"), [(False, 1000), (True, 4000)])
+def test_an_unseen_way_is_not_the_next_renters(fleet, is_seen_parked, metres):
+    fleet.begin = int(time.time())
+    fleet.report(-600, 0, 0)
+    fleet.rent("r2")
+    if is_seen_parked:
+        fleet.report(0, 0, 0)
+    for km in 3, 4:  # Times of arrival, which say nothing about a speed.
+        fleet.report(0, 60, km, at=None)
+    assert fleet.change("POST", "devices/car/trips/drive/end")["distance_m"] == metres
+
+
+def test_an_old_sample_is_tested_with_the_tags_of_its_time(fleet):
+    fleet.change("PUT", "alerts/stolen", {"when": "tag('rental') = 'none' and speed > 0"})
+    fleet.report(0, 0, 0)
+    fleet.rent("none")
+    fleet.report(60, 60, 1)
+    fleet.report(120, 0, 2)
+    assert fleet.listed("events") == []
+
+
 def test_an_event_names_the_feature(fleet):
     def lot(name, km):
-        ring = [[lon, 50 + north * KM] for lon, north in
-                ((7.9, km), (8.1, km), (8.1, km + 1), (7.9, km + 1), (7.9, km))]
-        return {"type": "Feature", "properties": {"name": name},
-                "geometry": {"type": "Polygon", "coordinates": [ring]}}
+        ring = [
+            [lon, 50 + north * KM]
+            for lon, north in ((7.9, km), (8.1, km), (8.1, km + 1), (7.9, km + 1), (7.9, km))
+        ]
+        return {
+            "type": "Feature",
+            "properties": {"name": name},
+            "geometry": {"type": "Polygon", "coordinates": [ring]},
+        }
 
     fleet.change("PUT", "zones/sites", {"geojson": [lot("bakery", 1), lot("dairy", 2)]})
     fleet.change("PUT", "alerts/visit", {"when": "in_zone('sites')", "each_feature": True})
     for minute in range(4):
         fleet.report(60 * minute, 60, minute + 0.5)
     assert sorted(fleet.listed("events", "feature", "event")) == [
-        (name, event) for name in ("bakery", "dairy") for event in ("cleared", "raised")]
+        (name, event) for name in ("bakery", "dairy") for event in ("cleared", "raised")
+    ]
 
 
 def upload_late_drive(fleet):

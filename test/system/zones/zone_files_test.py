@@ -33,19 +33,29 @@ def define_park(node, join, file, content):
     return done.stderr
 
 
-@pytest.mark.parametrize("content", [
-    {"data": {"geofencing_zones": collection(SQUARE, name="Park")}},
-    {"data": {"geofencing_zones": collection(SQUARE, name=[{"text": "Park", "language": "en"}])}},
-    {"geography": GEOGRAPHY},
-    {"geographies": [GEOGRAPHY]},
-], ids=["gbfs-2", "gbfs-3", "mds-one", "mds-list"])
+@pytest.mark.parametrize(
+    "content",
+    [
+        {"data": {"geofencing_zones": collection(SQUARE, name="Park")}},
+        {
+            "data": {
+                "geofencing_zones": collection(SQUARE, name=[{"text": "Park", "language": "en"}])
+            }
+        },
+        {"geography": GEOGRAPHY},
+        {"geographies": [GEOGRAPHY]},
+    ],
+    ids=["gbfs-2", "gbfs-3", "mds-one", "mds-list"],
+)
 def test_gbfs_and_mds_are_read(start_broker, join, tmp_path, content):
     assert define_park(start_broker("", STATE_RULE), join, tmp_path / "zones.json", content) == ""
 
 
 def test_a_sliver_is_repaired_and_a_bow_tie_is_refused(start_broker, join, tmp_path):
     node = start_broker("", STATE_RULE)
-    assert "sliver" in define_park(node, join, tmp_path / "z.json", collection(TWISTED, name="Park"))
+    assert "sliver" in define_park(
+        node, join, tmp_path / "z.json", collection(TWISTED, name="Park")
+    )
     bow_tie = collection([SQUARE[corner] for corner in (0, 2, 1, 3)])
     assert node.api("PUT", "/v1/zones/bad", {"geojson": bow_tie})[0] == 400
 

@@ -77,6 +77,13 @@ TEST_CASE("a late sample that no gap takes is counted", "[alert]") {
   CHECK(drive.trial.timeline("car")->left_out.count == 1);
 }
 
+TEST_CASE("an alarm that newer reports have overtaken is reported once", "[alert]") {
+  Drive drive{{{"sos", "alarm = 'sos'"}}};
+  drive.batch({{1, R"({"alarm":null})"}, {3, R"({"alarm":null})"}});
+  for (int i = 0; i < 2; ++i) drive.report(2, R"({"alarm":"sos"})");
+  CHECK(drive.events() == "+sos@2! -sos@3!");
+}
+
 TEST_CASE("a buffer that follows the newest report gives the trips of the drive", "[alert]") {
   const TripDefinition trip{.name = "drive", .begin = "speed > 5", .for_ms = 65'000};
   for (unsigned seed = 0; seed < 300; ++seed) {

@@ -76,14 +76,50 @@ TEST_CASE("a trip ends in a garage, and the values left over begin no other", "[
 }
 
 TEST_CASE("an odometer gives the distance, without its glitches", "[alert]") {
+  // The kilometres of the parked car, and then every ten seconds of the trip.
+  const auto [readings, metres] = GENERATE(table<std::vector<double>, int>({
+      {{500, 500.5, 0, 65'535, 501, 501.5}, 1'500},
+      {{500, 500.5, 508.5, 501, 501.5}, 1'500},  // A spike.
+      {{500, 500.5, 502.5, 501, 501.5}, 1'500},  // One that a car could drive.
+      {{500, 500.5, 0.1, 0.6, 1.1}, 1'500},      // A reset.
+      {{500, 520, 520.5, 521, 521.5}, 1'500},    // A way before the trip.
+  }));
   Drive drive{{}, {{.name = "drive", .begin = "on", .odometer = "km * 1000"}}};
-  drive.batch({{1, R"({"on":false,"km":500})"},
-               {10, R"({"on":true,"km":500.5})"},
-               {20, R"({"on":true,"km":0})"},
-               {30, R"({"on":true,"km":65535})"},
-               {400, R"({"on":false,"km":507})"}});
-  REQUIRE(drive.events() == "-drive@400");
-  CHECK_THAT(drive.json(0), Contains(R"("distance_m":7000,"distance_source":"odometer")"));
+  for (std::size_t i = 0; i < readings.size(); ++i) {
+    const Bytes is_on = i == 0 || i + 1 == readings.size() ? "false" : "true";
+    drive.report(10 + 10 * i,
+                 R"({"on":)" + is_on + R"(,"km":)" + std::to_string(readings[i]) + "}");
+  }
+  CHECK_THAT(drive.json(0), Contains(R"("distance_m":)" + std::to_string(metres) +
+                                     R"(,"distance_source":"odometer")"));
+}
+
+TEST_CASE("the fixes take over from an odometer that is stuck", "[alert]") {
+  Drive drive{{}, {{.name = "drive", .begin = "speed > 5", .odometer = "m"}}};
+  drive.move(1, 60, 0, R"(,"m":100)");
+  drive.move(61, 60, 1'000, R"(,"m":600)");
+  drive.move(361, 0, 6'000, R"(,"m":600)");
+  CHECK_THAT(drive.json(0), Contains(R"("distance_m":6000,"distance_source":"positions")"));
+}
+
+TEST_CASE("a jump beyond the car's speed counts unless the next fix takes it back", "[alert]") {
+  const int last = GENERATE(1'200, 5'600);
+  Drive drive{{}, {by_speed}};
+  drive.move(1, 36, 0);
+  drive.move(61, 36, 5'000);
+  drive.move(121, 0, last);
+  REQUIRE(drive.events() == "-drive@121");
+  CHECK_THAT(drive.json(0), Contains(R"("distance_m":)" + std::to_string(last) + ","));
+}
+
+TEST_CASE("without a speed, the fixes show whether the car stands", "[alert]") {
+  Drive drive{{}, {by_speed}};
+  drive.move(1, 60, 0);
+  for (WallMillis second = 31; second < 400; second += 30) {
+    drive.report(second, R"({"speed":null,"lon":8,"lat":50.0)" +
+                             std::to_string(std::min<WallMillis>(second / 30, 5)) + "}");
+  }
+  CHECK(drive.events() == "-drive@181");
 }
 
 TEST_CASE("a trip without positions has no distance", "[alert]") {
