@@ -10,6 +10,7 @@
 #include "broker/bridge/topic_rule.hpp"
 #include "broker/config/config_notices.hpp"
 #include "broker/config/config_reader.hpp"
+#include "broker/config/definition_doubts.hpp"
 #include "broker/config/idle_options.hpp"
 #include "broker/config/mosquitto_values.hpp"
 #include "broker/config/path_notice.hpp"
@@ -120,7 +121,9 @@ void ConfigReader::open_listener(const Line& line) {
   if (!address.starts_with('#')) one.address = address;
   if (!port) {
     error(line.place, "the port of a listener cannot be " + in_quotes(port_word) +
-                          "; expected 1 to 65535, auto for a free port, or 0 and a path");
+                          (port_word.find(':') != std::string_view::npos
+                               ? "; write the port first, as in 'listener 1883 127.0.0.1'"
+                               : "; expected 1 to 65535, auto for a free port, or 0 and a path"));
   }
   one.port = port.value_or(0);
   one.is_unix = port_word == "0";
@@ -390,6 +393,7 @@ ConfigOutcome ConfigReader::finish() && {
     error(fault.place.line != 0 ? fault.place : place_of(fault.at), fault.text);
   }
   std::ranges::move(notices_of_idle_options(config()), std::back_inserter(outcome_.problems));
+  std::ranges::move(notices_of_definitions(config()), std::back_inserter(outcome_.problems));
   const std::string by_profile = describe_profile(config());
   if (!by_profile.empty()) notice(place_of("profile"), by_profile);
   std::ranges::stable_sort(outcome_.problems, {},

@@ -132,6 +132,7 @@ Bytes ExpressionParser::name() {
 }
 
 void ExpressionParser::end() {
+  if (token_.raw == "&" || token_.raw == "|") fail("write 'and' and 'or' in place of && and ||");
   if (!at_end()) fail_here("an operator or the end");
 }
 

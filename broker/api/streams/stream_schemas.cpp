@@ -52,6 +52,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::stream_schem
     problem:str Why it does not work on this node
     from!any Its topic filters
     to!any Its stream
+    warnings:[str] What is doubtful about it
     missing:[int]
     *:any)"},
   {"Rule", "An active rule, and its counts since startup", R"(
