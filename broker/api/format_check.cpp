@@ -17,7 +17,14 @@ namespace naru::broker {
 Result<void> needs_of_filter(const HttpRequest& request, FormatVersion version) {
   const auto filter = parse_device_filter(request.target);
   if (!filter || filter->selects_all()) return {};
-  return require_feature(version, Feature::device_filters);
+  const bool is_search = !filter->part.empty() || !filter->near.empty();
+  return require_feature(version, is_search ? Feature::device_search : Feature::device_filters);
+}
+
+Result<void> needs_of_positions(const HttpRequest& request, FormatVersion version) {
+  const auto filter = parse_device_filter(request.target);
+  if (!filter || filter->selects_all()) return {};
+  return require_feature(version, Feature::device_search);
 }
 
 Result<void> needs_of_token(const HttpRequest& request, FormatVersion version) {

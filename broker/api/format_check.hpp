@@ -16,6 +16,7 @@ Result<void> needs(const HttpRequest& /*request*/, FormatVersion version) {
   return require_feature(version, feature);
 }
 Result<void> needs_of_filter(const HttpRequest& request, FormatVersion version);
+Result<void> needs_of_positions(const HttpRequest& request, FormatVersion version);
 Result<void> needs_of_token(const HttpRequest& request, FormatVersion version);
 Result<void> needs_of_rule(const HttpRequest& request, FormatVersion version);
 Result<void> needs_of_watch(const HttpRequest& request, FormatVersion version);  // Alert or trip.

@@ -79,7 +79,7 @@ enum class Feature : std::uint8_t {
   element_keys,
   packed_zones,
   alert_inbox,
-  refusal_list,
+  device_search,
 };
 
 struct FeatureRow {
@@ -140,7 +140,7 @@ inline constexpr auto feature_table = std::to_array<FeatureRow>({
     {Feature::element_keys, 4, "a rule with each_key or transient"},
     {Feature::packed_zones, 4, "a zone above 900 KiB"},
     {Feature::alert_inbox, 4, "sorting or filtering open alerts"},
-    {Feature::refusal_list, 4, "listing refused connections"},
+    {Feature::device_search, 4, "finding devices by a part of a tag, or filtering positions"},
 });
 
 static_assert(

@@ -3,6 +3,15 @@
 
 // clang-format off
 const std::initializer_list<naru::broker::BodySchema> naru::broker::client_schemas{
+  {"Refusal", "A refused connection. Anybody can claim a client id.", R"(
+    at!int Its time
+    cause!str Why it was refused
+    address!str Its network address
+    user!str? Its user name
+    count!int Refusals of this id that the nodes remember)"},
+  {"LastRefusal", "The last refused connection of a client id within a day", R"(
+    refusal!Refusal?
+    missing:[int] Nodes that did not answer)"},
   {"Will", "A client's Will Message", R"(
     topic!str Its topic
     qos!int Its QoS

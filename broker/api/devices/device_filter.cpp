@@ -5,19 +5,45 @@
 #include "broker/api/devices/position_list.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/fleet/device/tag_change.hpp"
+#include "broker/text/ascii_case.hpp"
 
 namespace naru::broker {
 namespace {
 
 const ZoneSet* zones_of(const ShardCore& core) { return core.settings().fleet.zones.get(); }
 
+// A slip adds or drops up to two characters, changes one, or swaps two.
+bool differs_by_slip(BytesView first, BytesView second) {
+  const auto is_same = [](char one, char other) {
+    return lower_letter(one) == lower_letter(other);
+  };
+  while (!first.empty() && !second.empty() && is_same(first.front(), second.front())) {
+    first.remove_prefix(1);
+    second.remove_prefix(1);
+  }
+  while (!first.empty() && !second.empty() && is_same(first.back(), second.back())) {
+    first.remove_suffix(1);
+    second.remove_suffix(1);
+  }
+  return first.size() + second.size() <= 2 || (first.size() == 2 && second.size() == 2 &&
+                                               first[0] == second[1] && first[1] == second[0]);
+}
+
 }  // namespace
+
+bool contains_in_any_case(BytesView text, BytesView part) {
+  return part.empty() || !std::ranges::search(text, part, {}, lower_letter, lower_letter).empty();
+}
 
 bool DeviceFilter::matches(const ShardCore& core, const DeviceTable& devices,
                            BytesView device) const {
   if (selects_all()) return true;
   const Bytes* const tags_row = devices.find({DeviceRowKind::tags, device});
-  const DeviceTags own = decode_tags(tags.empty() ? nullptr : tags_row);
+  if (!near.empty() && !differs_by_slip(near, device)) return false;
+  const DeviceTags own = decode_tags(tags.empty() && part.empty() ? nullptr : tags_row);
+  const auto has_part = [this](BytesView text) { return contains_in_any_case(text, part); };
+  if (!has_part(device) && std::ranges::none_of(own.tags, has_part, &DeviceTag::value))
+    return false;
   for (const auto& [key, wanted] : tags) {
     const Bytes* const value = own.find(key);
     if (value == nullptr ? !wanted.empty() : *value != wanted) return false;
@@ -40,6 +66,10 @@ Result<DeviceFilter> parse_device_filter(BytesView target) {
     filter.tags.push_back(std::move(*tag));
   }
   if (const auto checked = check_tags(filter.tags); !checked) return checked.error();
+  filter.part = text_parameter(parsed->query, "find");
+  if (filter.part.size() > search_bytes_max)
+    return Error{Errc::invalid, "find can have at most 64 bytes"};
+  filter.near = text_parameter(parsed->query, "near");
   const Bytes where = text_parameter(parsed->query, "where");
   if (where.empty()) return filter;
   auto condition = StateCondition::parse(where);

@@ -16,12 +16,17 @@ struct DeviceFilter {
   std::vector<DeviceTag>
       tags;  // All must be equal. An empty value selects devices without the tag.
   std::optional<StateCondition> condition;
+  Bytes part;  // Of the id or of a tag's value.
+  Bytes near;  // An id with a slip of typing.
 
-  bool selects_all() const { return tags.empty() && !condition; }
+  bool selects_all() const { return tags.empty() && !condition && part.empty() && near.empty(); }
   bool matches(const ShardCore& core, const DeviceTable& devices, BytesView device) const;
 };
 
-// Reads `where` and each `tag` from the target of a request.
+inline constexpr std::size_t search_bytes_max = 64;
+bool contains_in_any_case(BytesView text, BytesView part);
+
+// Reads `find`, `near`, `where` and each `tag` from the target of a request.
 Result<DeviceFilter> parse_device_filter(BytesView target);
 // Returns a refusal if the condition names a zone that is not defined. A coroutine on shard 0.
 awaitable<std::optional<HttpResponse>> refuse_unknown_zones(Control* control, Bytes where);

@@ -14,7 +14,6 @@
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/session/leader/lane_parts.hpp"
-#include "broker/text/ascii_case.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/options.hpp"
 
@@ -23,7 +22,7 @@ namespace {
 
 using DeviceOrder = DeviceQuery::Order;
 
-constexpr std::size_t rank_digits = 20, search_bytes_max = 64;
+constexpr std::size_t rank_digits = 20;
 constexpr std::size_t listed_signals_max = 16, signal_name_bytes_max = 128;
 // A filter tests this many devices in one event loop iteration. A node's shards share the steps.
 constexpr std::size_t filter_step_devices = 1'000, filter_steps_per_page = 32;
@@ -44,10 +43,6 @@ std::uint64_t queue_depth(ShardCore& core, LaneState& lane, BytesView device) {
   const Presence* const present = core.lanes().present(device);
   const Connection* const c = present != nullptr ? core.front().find(present->connection) : nullptr;
   return c == nullptr ? 0 : c->outbound.waiting.size() + c->outbound.window.in_flight();
-}
-
-bool contains_in_any_case(BytesView id, BytesView part) {
-  return part.empty() || !std::ranges::search(id, part, {}, lower_letter, lower_letter).empty();
 }
 
 Json page_json(Json devices, const Bytes* next) {

@@ -39,7 +39,7 @@ HttpResponse no_such_device(BytesView device) {
 
 }  // namespace
 
-// GET /v1/devices?connected=&prefix=&search=&where=&tag=&signals=&sort=&limit=&after=
+// GET /v1/devices?connected=&prefix=&search=&find=&near=&where=&tag=&signals=&sort=&limit=&after=
 Answer list_devices(Call call) {
   auto query = parse_device_query(call.request.query);
   if (!query) co_return refuse(query.error());
@@ -74,14 +74,19 @@ Answer add_name_warnings(Call call, HttpResponse page) {
   co_return reply(*body);
 }
 
-// GET /v1/positions?after=
+// GET /v1/positions?find=&where=&tag=&after=
 Answer list_positions(Call call) {
   constexpr std::size_t documents_per_page = 2'000;
   const auto first = number_parameter(call.request.query, "after", {0, cluster::lane_count, 0});
   if (!first) co_return refuse(400, "after must be the `next` of the previous page");
-  Question<Json> question = [lane = static_cast<std::size_t>(*first),
+  const auto filter = parse_device_filter(call.request.target);
+  if (!filter) co_return refuse(filter.error());
+  auto resolving = refuse_unknown_zones(call.control, text_parameter(call.request.query, "where"));
+  std::optional<HttpResponse> refusal = co_await std::move(resolving);
+  if (refusal) co_return std::move(*refusal);
+  Question<Json> question = [wanted = *filter, lane = static_cast<std::size_t>(*first),
                              share = documents_per_page / call.control->shards()](ShardCore& core) {
-    return position_page(core, lane, share);
+    return position_page(core, wanted, lane, share);
   };
   auto asking = ask_all<Json>(call.control, std::move(question));
   const std::vector<Json> parts = co_await std::move(asking);

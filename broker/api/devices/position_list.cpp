@@ -28,7 +28,8 @@ Json position_json(const DeviceTable& devices, BytesView device, WallMillis now)
   return {{"lat", position->lat()}, {"lon", position->lon()}, {"at", position->at}};
 }
 
-Json position_page(ShardCore& core, std::size_t first_lane, std::size_t documents) {
+Json position_page(ShardCore& core, const DeviceFilter& filter, std::size_t first_lane,
+                   std::size_t documents) {
   Json positions = Json::array();
   std::size_t lane = first_lane;
   for (std::size_t read = 0; lane < cluster::lane_count && read < documents; ++lane) {
@@ -38,6 +39,7 @@ Json position_page(ShardCore& core, std::size_t first_lane, std::size_t document
       const Bytes& row = device.state;
       if (row.empty()) continue;
       read += 1 + row.size() / usual_state_bytes;
+      if (!filter.matches(core, state.devices(), id)) continue;
       Json entry = position_json(state.devices(), id, core.lanes().context().wall);
       if (entry.is_null()) continue;
       entry["id"] = id;

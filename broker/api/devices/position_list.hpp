@@ -8,6 +8,7 @@
 // position_page() runs on a shard. The rest is pure.
 #pragma once
 
+#include "broker/api/devices/device_filter.hpp"
 #include "broker/fleet/device/fix_filter.hpp"
 #include "broker/net/http/reply.hpp"
 #include "broker/shard/shard_core.hpp"
@@ -19,7 +20,8 @@ Json position_json(const DeviceTable& devices, BytesView device, WallMillis now)
 FixFilter committed_fixes(const DeviceTable& devices, BytesView device);
 
 // Starts at `first_lane`, and ends with the lane in which it has read `documents` state documents.
-Json position_page(ShardCore& core, std::size_t first_lane, std::size_t documents);
+Json position_page(ShardCore& core, const DeviceFilter& filter, std::size_t first_lane,
+                   std::size_t documents);
 Json merge_positions(const std::vector<Json>& parts, const Query& query);
 
 }  // namespace naru::broker

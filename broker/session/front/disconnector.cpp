@@ -56,6 +56,7 @@ void Disconnector::disconnect(Connection& c, ReasonCode reason, BytesView text) 
 
 void Disconnector::reject(Connection& c, ReasonCode reason, BytesView text) {
   const std::size_t before = c.output.size();
+  context_.note_refusal(c, text.empty() ? BytesView{word_of(reason)} : text);
   write_connack_refusal(c, reason, text);
   ++context_.counters.control_packets_out;
   disconnect_if_too_large(c, before);

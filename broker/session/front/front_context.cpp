@@ -38,8 +38,13 @@ void FrontContext::request_delta(const Connection& c) {
 void FrontContext::report_denial(const Connection& c, Denial::Kind kind, BytesView topic,
                                  BytesView why) {
   const BytesView host = c.is_accepted() ? BytesView{} : host_of(c.peer.address);
+  if (!c.is_accepted()) note_refusal(c, why);
   if (!denials.take(kind, {c.client_id, c.identity, host}, now)) return;
   denials.tell(denial_of(c, kind, topic, why));
+}
+
+void FrontContext::note_refusal(const Connection& c, BytesView why) {
+  refusals.add(c.id, denial_of(c, Denial::Kind::connect, {}, why), wall);
 }
 
 void FrontContext::report_revocation(const Connection& c, BytesView why) {

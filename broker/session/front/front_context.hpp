@@ -10,6 +10,7 @@
 #include "broker/session/context/provisioning_request.hpp"
 #include "broker/session/front/connection_table.hpp"
 #include "broker/session/front/denials.hpp"
+#include "broker/session/front/recent_refusals.hpp"
 #include "storage/base/rng.hpp"
 
 namespace naru::broker {
@@ -54,6 +55,8 @@ struct FrontContext {
   void request_delta(const Connection& c);
   // Counts a denial and logs it, subject to the rate limit of Denials.
   void report_denial(const Connection& c, Denial::Kind kind, BytesView topic, BytesView why);
+  // Remembers why the connection is refused, for the API.
+  void note_refusal(const Connection& c, BytesView why);
   // Counts and logs that an accepted client has lost its access, whatever was logged before.
   void report_revocation(const Connection& c, BytesView why);
 
@@ -62,6 +65,7 @@ struct FrontContext {
   ShardCounters& counters;
   ConnectionTable connections;
   Denials denials;
+  RecentRefusals refusals;
   std::vector<ProvisioningRequest> provisioning;  // Until the end of this event loop iteration.
   Rng rng;
   Instant now;
