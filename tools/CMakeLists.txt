@@ -6,7 +6,7 @@ link_libraries(CLI11::CLI11 nlohmann_json::nlohmann_json)
 precompiled_header(cli <CLI/CLI.hpp> <nlohmann/json.hpp>)
 
 naru_library(naru/cli COLD PCH cli USES CURL::libcurl)
-naru_library(naru/client PCH cli USES OpenSSL::SSL)
+naru_library(naru/client PCH cli USES OpenSSL::SSL CURL::libcurl)
 naru_library(naru/manage WITH tools_naru_cli)
 naru_library(naru/admin COLD PCH cli)
 naru_library(naru/config COLD PCH cli)

@@ -1,19 +1,19 @@
 // tools/naru/main.cpp: the command line of naru.
-#include <algorithm>
 #include <clocale>
 #include <csignal>
 #include <exception>
 #include <memory>
+#include <span>
 #include <sstream>
 
 #include <CLI/CLI.hpp>
 
 #include "storage/base/build_name.hpp"
-#include "storage/base/options.hpp"
 #include "tools/naru/admin/drill_command.hpp"
 #include "tools/naru/admin/lane_commands.hpp"
 #include "tools/naru/cli/api_command.hpp"
-#include "tools/naru/cli/argument_checks.hpp"
+#include "tools/naru/cli/command_slips.hpp"
+#include "tools/naru/cli/command_words.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/output.hpp"
 
@@ -33,57 +33,12 @@ constexpr const char* closing_words =
     "\nExit codes: 0 success, 1 the operation failed, 2 invalid arguments, 3 the broker is "
     "unreachable.";
 
-std::vector<std::string_view> command_names(const CLI::App& app) {
-  std::vector<std::string_view> names;
-  for (const CLI::App* each : app.get_subcommands([](const CLI::App*) { return true; })) {
-    names.push_back(each->get_name());
-  }
-  return names;
-}
-
-// The last command that was named: what is missing or unknown comes behind it.
-CLI::App& last_named(CLI::App& app) {
-  CLI::App* last = &app;
-  while (!last->get_subcommands().empty()) last = last->get_subcommands().back();
-  return *last;
-}
-
-std::string path_of(const CLI::App& app) {
-  const CLI::App* const parent = app.get_parent();
-  return parent == nullptr ? app.get_name() : path_of(*parent) + " " + app.get_name();
-}
-
-std::string no_such_command(const CLI::App& parent, const std::string& word) {
-  const std::vector<std::string_view> known = command_names(parent);
-  const std::string_view near = find_nearest(word, known);
-  std::string text = "there is no command " + in_quotes(word);
-  if (!near.empty()) return text + "; did you mean '" + std::string{near} + "'?";
-  return text + "; `" + path_of(parent) + " --help` lists them";
-}
-
-// Nothing, or what to say of a command that is unknown, or missing where no help was asked for.
-std::string fault_of_command(CLI::App& app, bool asked_for_help) {
-  const CLI::App& last = last_named(app);
-  if (last.get_require_subcommand_min() == 0) return {};
-  // A word that nobody took; those of options come before it.
-  const std::vector<std::string> words = app.remaining(true);
-  const auto word = std::ranges::find_if(words, [](const auto& w) { return !w.starts_with('-'); });
-  if (word != words.end()) return no_such_command(last, *word);
-  if (asked_for_help) return {};
-  if (!words.empty()) {
-    return "there is no option " + in_quotes(words.front()) + "; `" + path_of(last) +
-           " --help` lists them";
-  }
-  std::string text = "a subcommand is required:";
-  for (const std::string_view name : command_names(last)) text.append(" ").append(name);
-  return text + "; `" + path_of(last) + " --help` explains";
-}
-
 // Help and version go to stdout, as far as that can be written; what is wrong to stderr.
 int end_of_parsing(CLI::App& app, const CLI::ParseError& error) {
   constexpr auto wrong = static_cast<int>(ExitCode::bad_arguments);
   const bool asked = error.get_exit_code() == 0;
-  const std::string fault = fault_of_command(app, asked);
+  std::string fault = fault_of_command(app, asked);
+  if (fault.empty() && !asked) fault = fault_of_option(app);
   if (!fault.empty()) {
     if (app.remaining(true).empty() && app.get_subcommands().empty()) {
       std::fputs(app.help().c_str(), stderr);  // naru alone.
@@ -125,40 +80,28 @@ void add_help_command(CLI::App& app, Invocation& invocation) {
 }
 
 void add_commands(CLI::App& app, Invocation& invocation) {
-  add_status_command(app, invocation);
-  add_health_command(app, invocation);
-  add_metrics_command(app, invocation);
-  add_nodes_command(app, invocation);
-  add_lanes_command(app, invocation);
-  add_drain_command(app, invocation);
-  add_held_command(app, invocation);
-  add_routes_command(app, invocation);
-  add_cluster_command(app, invocation);
+  using Add = void (*)(CLI::App&, Invocation&);
+  const auto add_task = [&](const char* heading, std::initializer_list<Add> adders) {
+    const std::size_t earlier = app.get_subcommands({}).size();
+    for (const Add add : adders) add(app, invocation);
+    const std::vector<CLI::App*> all = app.get_subcommands({});
+    for (CLI::App* const added : std::span{all}.subspan(earlier)) added->group(heading);
+  };
+  add_task("Support devices", {add_devices_command, add_history_commands, add_cmd_command,
+                               add_campaign_command, add_held_command});
+  add_task("Inspect MQTT", {add_pub_command, add_sub_command, add_clients_command,
+                            add_subscriptions_command, add_retained_command});
+  add_task("Define data flows, alerts and access",
+           {add_stream_command, add_rule_command, add_sinks_command, add_definition_commands,
+            add_token_command, add_ca_command, add_passwd_command});
+  add_task("Operate a broker", {add_status_command, add_health_command, add_metrics_command,
+                                add_config_command, add_store_command, add_import_command});
+  add_task("Operate a cluster", {add_nodes_command, add_lanes_command, add_drain_command,
+                                 add_routes_command, add_cluster_command});
   add_cluster_backup_commands(*app.get_subcommand("cluster"), invocation);
-  add_clients_command(app, invocation);
-  add_devices_command(app, invocation);
-  add_history_commands(app, invocation);
-  add_subscriptions_command(app, invocation);
-  add_retained_command(app, invocation);
-  add_store_command(app, invocation);
-  add_import_command(app, invocation);
-  add_pub_command(app, invocation);
-  add_sub_command(app, invocation);
-  add_cmd_command(app, invocation);
-  add_campaign_command(app, invocation);
-  add_stream_command(app, invocation);
-  add_sinks_command(app, invocation);
-  add_config_command(app, invocation);
-  add_rule_command(app, invocation);
-  add_passwd_command(app, invocation);
-  add_definition_commands(app, invocation);
-  add_token_command(app, invocation);
-  add_ca_command(app, invocation);
-  add_fleet_command(app, invocation);
-  add_bench_command(app, invocation);
-  add_drill_command(app, invocation);
-  add_completion_command(app, invocation);
-  add_help_command(app, invocation);
+  add_task("Try and measure", {add_fleet_command, add_bench_command, add_drill_command});
+  add_task("Help", {add_completion_command, add_help_command});
+  add_common_verbs(app);
 }
 
 int run(int argc, char** argv) {

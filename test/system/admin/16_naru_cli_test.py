@@ -229,7 +229,7 @@ def test_help_of_a_command_is_what_its_option_says(naru):
     for words in [], ["clients"], ["clients", "kick"], ["cmd"]:
         assert naru.run("help", *words) == naru.run(*words, "--help")
     assert naru.run("--json", "help", "pub") == naru.run("pub", "--help")
-    assert "help" in naru.run("help").split("Subcommands:")[1]
+    assert "help" in naru.run("help").split("\nHelp:")[1]
     naru.run("help", "clinets", code=2)
 
 

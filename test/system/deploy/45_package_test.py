@@ -5,7 +5,8 @@ import subprocess
 
 import pytest
 
-from narud_server import ROOT, naru_binary, narud_binary
+from command_help import find_commands
+from narud_server import ROOT, narud_binary
 
 # cpack and lintian share the processors with the other workers.
 pytestmark = pytest.mark.timeout(900)
@@ -86,7 +87,6 @@ def test_the_manual_of_narud_has_every_option():
 
 
 def test_the_manual_of_naru_has_every_command():
-    commands = re.findall(r"^  ([a-z-]+) ", help_of(naru_binary()).split("Subcommands:")[1],
-                          re.MULTILINE)
-    listed = re.findall(r"^\.TP\n\.B ([a-z-]+)$", manual("naru.1"), re.MULTILINE)
+    commands = [each.removeprefix("naru ") for each in find_commands()[1:]]
+    listed = re.findall(r"^\.TP\n\.B ([a-z -]+)$", manual("naru.1"), re.MULTILINE)
     assert commands and listed == commands

@@ -171,7 +171,8 @@ def drive_out_of_depot(fleet, car, status):
         {"ignition": speed != 0, "speed": speed, "lat": lat, "lon": 127}
         for speed, lat in ((90, 37.999), (90, 38.001), (0, 38.002))
     ]
-    for values in route:
+    parked = {**route[0], "ignition": False, "speed": 0}  # A trip starts where the car stood.
+    for values in (parked, *route):
         fleet.report(car, values)
     car.trips.append(route)
 

@@ -33,13 +33,14 @@ NOT_READING = {
     "naru devices": "erase import-tags",
     "naru drill": "sim",
     "naru lanes": "move",
+    "naru nodes": "delete",
     "naru retained": "clear",
     "naru rule": "delete disable enable set",
     "naru sinks": "delete pause resume rewind set",
     "naru store": "backup repair restore",
     "naru stream": "clear delete redrive set",
     "naru token": "create revoke",
-    "naru trip": "delete set",
+    "naru trip": "delete end set",
     "naru user": "delete set",
     "naru zone": "delete set",
 }
@@ -86,6 +87,9 @@ def presence(read, model):
 @reader
 def nothing_held_or_lost(read, _model):
     assert read.get("held-commands")["count"] == read.json("held")["count"] == 0
+    assert read.json("held list")["count"] == 0
+    assert read.get("open-trips")["trips"] == read.json("trip open") == []
+    assert read.get("clients/{}/refusal", "never-refused")["refusal"] is None
     assert read.get("lanes/lost")["empty"] == []
 
 
@@ -275,7 +279,7 @@ def clients(read, model):
         assert read.get("clients/{}", name)["connected"] == is_connected
     filters = table(read.pages("subscriptions", "subscriptions"), "client_id", "filter")
     assert filters == {link.client_id: link.filter for link in read.fleet.links()}
-    for command in ("clients", "clients list", "subscriptions"):
+    for command in ("clients", "clients list", "subscriptions", "subscriptions list"):
         assert read.column(command) == sorted(expected)
     name = read.sample("car", "thing").name
     assert read.json("clients show", name)["connected"] == expected[name]
@@ -372,9 +376,9 @@ def sink(read, model):
     assert read.site.is_cluster or len(records) == len(written)  # A new leader can repeat lines.
     expected = sorted(["archive", *model.definitions["sinks"]])
     assert table(read.get("sinks")["sinks"], "name", "lag") == dict.fromkeys(expected, 0)
-    assert read.column("sinks") == expected
+    assert read.column("sinks") == read.column("sinks list") == expected
     assert read.json("sinks test", "archive")["ok"]
-    assert read.column("sources") == []
+    assert read.column("sources") == read.column("sources list") == []
 
 
 @reader
@@ -425,13 +429,15 @@ def cluster(read, model):
     is_cluster = read.site.is_cluster
     members = table(read.get("nodes")["nodes"], "number", "lanes")
     assert len(members) == (len(read.site.nodes) if is_cluster else 0)
-    assert table(read.json("nodes")["nodes"], "number", "lanes") == members
+    for command in ("nodes", "nodes list"):
+        assert table(read.json(command)["nodes"], "number", "lanes") == members
     leaders = table(read.get("lanes")["lanes"], "lane", "node")
     assert collections.Counter(leaders.values()) == (members or {0: 256})
     name = read.sample().name
+    assert table(read.json("lanes list"), "lane", "node") == leaders
     assert read.json("lanes", name)[0]["lane"] == lane_of(name)
     routes = sorted(route["filter"] for route in read.pages("routes", "routes"))
-    assert read.column("routes") == routes
+    assert read.column("routes") == read.column("routes list") == routes
     own = number_of(read.node) if is_cluster else 0
     for device in model.of_kind("car", "thing"):
         if leaders[lane_of(device.name)] != own:

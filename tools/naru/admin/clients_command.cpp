@@ -7,6 +7,7 @@
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/confirmation.hpp"
+#include "tools/naru/cli/known_names.hpp"
 #include "tools/naru/cli/output.hpp"
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/manage/record_loss.hpp"
@@ -55,12 +56,17 @@ Outcome run_explain(ControlClient& broker, bool json, const ClientsOptions& opti
   const bool known = client.has_value();
   if (!known && client.error().code != Errc::not_found) return client.error();
   Json told = known ? find_member(*client, "explain") : Json::array();
+  const std::string refusal = describe_refusal(broker, options.client_id);
   if (!known) {
+    if (refusal.empty()) suggest_device(broker, options.client_id);
     told.push_back(
         "The client is not connected and has no session: it never connected, or its session "
         "ended.");
-    told.push_back("If its connections are rejected, search the log for denied and its client id.");
+    if (refusal.empty())
+      told.push_back(
+          "If its connections are rejected, search the log for denied and its client id.");
   }
+  if (!refusal.empty()) told.push_back(refusal);
   const bool receives = known && find_member(*client, "delivery.receives") == Json(true);
   if (!options.topic.empty()) {
     if (known) told = find_member(*client, "delivery.reasons");
@@ -123,6 +129,11 @@ Outcome run_forget(ControlClient& broker, bool json, const ClientsOptions& optio
 }
 
 Outcome run_subscriptions(ControlClient& broker, bool json, const ClientsOptions& options) {
+  warn_of_asterisk(options.filter);
+  if (!options.client_id.empty()) {
+    const auto client = broker.get(client_path(options.client_id));
+    if (!client && client.error().code == Errc::not_found) print_error(client.error().text);
+  }
   std::string path = "/v1/subscriptions?";
   if (!options.filter.empty()) path += "filter=" + percent_encode(options.filter) + "&";
   if (!options.topic.empty()) path += "topic=" + percent_encode(options.topic) + "&";

@@ -61,6 +61,10 @@ void describe(const CLI::App& app, const std::string& path, const std::string& e
       cases.steps += "      \"/help\") path=\"\" ;;\n";
       continue;
     }
+    for (const std::string& alias : each->get_aliases()) {
+      words += " " + alias;
+      cases.steps += "      \"" + path + "/" + alias + "\") path=\"" + inner + "\" ;;\n";
+    }
     cases.steps += "      \"" + path + "/" + name + "\") path=\"" + inner + "\" ;;\n";
     describe(*each, inner, everywhere, cases);
   }

@@ -11,6 +11,7 @@
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
+#include "tools/naru/cli/known_names.hpp"
 #include "tools/naru/cli/output.hpp"
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/seconds_option.hpp"
@@ -151,6 +152,7 @@ Outcome run_send(const Invocation& invocation, const SendOptions& options) {
     return Error{Errc::invalid,
                  "--start, --rate, --abort-percent and --dry-run need --match, --where or --list"};
   }
+  if (!options.timeout.empty() && !options.wait) print_error("--timeout is ignored without --wait");
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   const Instant deadline = SystemClock{}.now() + *timeout;
@@ -159,6 +161,7 @@ Outcome run_send(const Invocation& invocation, const SendOptions& options) {
                           {options.device, *body, options.wait, invocation.json,
                            options.timeout.empty() ? Instant::never() : deadline});
   }
+  warn_if_unknown_device(*broker, options.device);
   const auto command = broker->call(
       {.method = "POST", .path = commands_path(options.device), .body = json_text(*body)});
   if (!command) return command.error();
@@ -176,7 +179,10 @@ Outcome run_list(const Invocation& invocation, const CommandOptions& options) {
   if (!broker) return broker.error();
   if (options.device.empty())
     return list_by_sender(*broker, options.by, options.is_open_only, invocation.json);
-  return print_list_in(broker->get(commands_path(options.device)), "commands",
+  const auto commands = broker->get(commands_path(options.device));
+  if (commands && find_member(*commands, "commands").empty())
+    suggest_device(*broker, options.device);
+  return print_list_in(commands, "commands",
                        {{"ID", "id"},
                         {"NAME", "name"},
                         {"STATE", "state"},

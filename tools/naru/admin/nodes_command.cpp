@@ -46,6 +46,7 @@ Outcome run_forget(ControlClient& broker, const NodesOptions& options) {
 
 Outcome run_nodes(ControlClient& broker, bool json, const NodesOptions& options) {
   if (!options.forgotten.empty()) return run_forget(broker, options);
+  if (options.is_forced) print_error("--force is ignored without a node to delete");
   const auto nodes = broker.get("/v1/nodes");
   if (!nodes) return nodes.error();
   const Shape shape = output_shape(json);
@@ -65,15 +66,20 @@ void add_nodes_command(CLI::App& app, Invocation& invocation) {
   CLI::App& command = add_api_command(app, invocation,
                                       {"nodes", "List cluster members and their problems", "nodes",
                                        with_options(run_nodes, options)});
-  command
-      .add_option("--forget", options->forgotten,
-                  "Remove a permanently lost node. Without replication this abandons its data: its "
-                  "lanes restart empty on the other nodes, and its clients can reconnect")
-      ->type_name("NUMBER");
-  command.add_flag("--force", options->is_forced,
+  command.add_option("--forget", options->forgotten, "Same as delete NUMBER")->type_name("NUMBER");
+  CLI::App& removal = add_api_command(
+      command, invocation,
+      {"delete", "Remove a permanently lost node", "nodes delete 3",
+       with_options(run_nodes, options),
+       "Without replication this abandons its data: its lanes restart empty on the other nodes, "
+       "and its clients can reconnect.\n"});
+  add_required(removal, "number", options->forgotten, "The node's number");
+  for (CLI::App* const each : {&command, &removal}) {
+    each->add_flag("--force", options->is_forced,
                    "Remove the node even if the cluster or a lane has no majority without it");
+    options->confirmation.add_flag(*each);
+  }
   command.add_flag("--wide", options->is_wide, "Print each node's name and version in a pipe too");
-  options->confirmation.add_flag(command);
 }
 
 }  // namespace naru::tools

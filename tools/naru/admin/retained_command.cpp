@@ -8,6 +8,7 @@
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/confirmation.hpp"
+#include "tools/naru/cli/known_names.hpp"
 #include "tools/naru/cli/output.hpp"
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/manage/record_loss.hpp"
@@ -33,6 +34,7 @@ void print_retained(const Json& list, bool json) {
 }
 
 Outcome run_list(ControlClient& broker, bool json, const RetainedOptions& options) {
+  warn_of_asterisk(options.filter);
   std::string path = "/v1/retained?";
   if (!options.filter.empty()) path += "filter=" + percent_encode(options.filter) + "&";
   const auto list =
@@ -43,6 +45,7 @@ Outcome run_list(ControlClient& broker, bool json, const RetainedOptions& option
 }
 
 Outcome run_clear(ControlClient& broker, bool json, const RetainedOptions& options) {
+  warn_of_asterisk(options.filter);
   const std::string path = "/v1/retained?filter=" + percent_encode(options.filter) + "&";
   const bool lists_first = options.confirmation.is_needed();
   if (lists_first) {

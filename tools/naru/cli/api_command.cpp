@@ -4,6 +4,7 @@
 #include <CLI/CLI.hpp>
 
 #include "tools/naru/cli/argument_checks.hpp"
+#include "tools/naru/cli/command_words.hpp"
 #include "tools/naru/cli/time_argument.hpp"
 
 namespace naru::tools {
@@ -29,7 +30,7 @@ CLI::App& add_api_command(CLI::App& parent, Invocation& invocation, ApiCommand c
   CLI::App* const added = parent.add_subcommand(command.name, command.help);
   added->footer(std::string{command.notes} + "Example: naru " + command.example);
   added->callback([&invocation, added, run = std::move(command.run)] {
-    if (added->get_subcommands().empty()) set_api_run(invocation, run);
+    if (!has_own_subcommand(*added)) set_api_run(invocation, run);
   });
   return *added;
 }

@@ -33,7 +33,7 @@ struct ApiCommand {
   const char* name;
   const char* help;
   const char* example;     // After "naru ".
-  ApiRun run;              // Not called if a subcommand was named.
+  ApiRun run;              // Not called if a subcommand other than `list` was named.
   const char* notes = "";  // Lines of help before the example.
 };
 CLI::App& add_api_command(CLI::App& parent, Invocation& invocation, ApiCommand command);

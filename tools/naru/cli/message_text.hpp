@@ -16,9 +16,13 @@ struct MessageForm {
   mqtt::Version version = mqtt::Version::v5;
   bool with_topic = false;
   bool json = false;
+  std::string format{};  // As for mosquitto_sub -F; empty for the usual text.
+  bool ends_line = true;
 };
 
-// Ends in a newline. As text the payload is written byte by byte, as it came.
+// Returns why MessageForm::format cannot be this, or an empty string.
+std::string fault_of_format(const std::string& format);
+// As text the payload is written byte by byte, as it came.
 std::string message_text(const mqtt::Publish& message, const MessageForm& form, WallMillis now);
 
 }  // namespace naru::tools

@@ -46,9 +46,11 @@ void add_connection_options(CLI::App& command, ConnectionOptions& options) {
   add_server_options(command, options);
   command.add_option("-i,--id", options.client_id, "Client id (default: assigned by the broker)")
       ->type_name("CLIENT_ID");
-  command.add_option("-u,--user", options.user, "User name");
-  command.add_option("-P,--password", options.password, "The user's password");
-  command.add_option("-V,--protocol", options.version, "The version of MQTT: 5, 3.1.1 or 3.1")
+  command.add_option("-u,--user,--username", options.user, "User name");
+  command.add_option("-P,--password,--pw", options.password, "The user's password");
+  command
+      .add_option("-V,--protocol,--protocol-version", options.version,
+                  "The version of MQTT: 5, 3.1.1 or 3.1")
       ->check(CLI::IsMember({"5", "5.0", "mqttv5", "3.1.1", "311", "mqttv311", "3.1", "mqttv31"}))
       ->type_name("VERSION")
       ->capture_default_str();

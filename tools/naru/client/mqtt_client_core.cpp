@@ -36,6 +36,8 @@ void MqttClientCore::on_connected(Instant now) {
   connect.session_expiry_interval = settings_.session_expiry_s;
   if (settings_.user) connect.username = *settings_.user;
   if (settings_.password) connect.password = *settings_.password;
+  if (const ClientWill& will = settings_.will; !will.topic.empty())
+    connect.will = {will.topic, will.payload, static_cast<mqtt::Qos>(will.qos), will.retain};
   mqtt::encode(connect, output_);
 }
 

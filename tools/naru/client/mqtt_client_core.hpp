@@ -26,6 +26,12 @@
 
 namespace naru::tools {
 
+struct ClientWill {
+  std::string topic, payload;  // Without a topic there is no will.
+  int qos = 0;
+  bool retain = false;
+};
+
 struct ClientSettings {
   std::string client_id;
   mqtt::Version version = mqtt::Version::v5;
@@ -35,6 +41,7 @@ struct ClientSettings {
   std::optional<std::string> user;
   std::optional<std::string> password;
   std::size_t window = 64;  // Publishes under way at once; the broker may want fewer.
+  ClientWill will{};
 };
 
 struct OutgoingPublish {

@@ -1,5 +1,7 @@
 // tools/naru/client/pub_command.cpp: `naru pub`, publishing until the broker has taken it.
 #include <cerrno>
+#include <iostream>
+#include <iterator>
 #include <memory>
 
 #include <unistd.h>
@@ -13,7 +15,7 @@
 #include "tools/naru/cli/seconds_option.hpp"
 #include "tools/naru/cli/time_argument.hpp"
 #include "tools/naru/client/client_loop.hpp"
-#include "tools/naru/client/connection_options.hpp"
+#include "tools/naru/client/session_options.hpp"
 
 namespace naru::tools {
 namespace {
@@ -22,12 +24,13 @@ constexpr std::size_t backlog_max = 1000;  // Lines read ahead of the broker's a
 constexpr std::size_t read_size = 64 * 1024;
 
 struct PubOptions {
-  ConnectionOptions connection;
+  SessionOptions connection;
   std::string topic;
   std::string text;
   std::string file;
   bool has_text = false;
   bool lines = false;
+  bool is_empty = false, reads_stdin = false;
   int qos = 1;
   bool retain = false;
   std::uint32_t expiry_s = 0;
@@ -66,6 +69,7 @@ class Publisher final : public ClientOwner {
  private:
   void on_event(const ClientEvent& event) override {
     progress_at_ = loop_.now();
+    options_.connection.trace(event);
     switch (event.kind) {
       case ClientEvent::Kind::online:
         was_online_ = true;
@@ -182,6 +186,7 @@ class Publisher final : public ClientOwner {
 };
 
 Result<Bytes> read_payload(const PubOptions& options) {
+  if (options.reads_stdin) return Bytes{std::istreambuf_iterator<char>{std::cin}, {}};
   if (options.file.empty()) return options.text;
   return read_file(options.file);
 }
@@ -191,8 +196,14 @@ Result<void> check_arguments(const PubOptions& options) {
     return Error{Errc::invalid, std::string{options.has_expiry ? "--expiry" : "--property"} +
                                     " needs MQTT 5, but -V selects an older version"};
   }
-  if (int{options.has_text} + int{!options.file.empty()} + int{options.lines} != 1) {
-    return Error{Errc::invalid, "no payload given: use one of -m TEXT, -f FILE, -l"};
+  if (options.topic.empty()) return Error{Errc::invalid, "--topic is required"};
+  if (std::string fault = fault_of_topic(options.topic); !fault.empty())
+    return Error{Errc::invalid, std::move(fault)};
+  const int payloads = int{options.has_text} + int{!options.file.empty()} + int{options.lines} +
+                       int{options.is_empty} + int{options.reads_stdin};
+  if (payloads != 1) {
+    return Error{Errc::invalid, std::string{payloads == 0 ? "no payload" : "several payloads"} +
+                                    " given: use one of -m TEXT, -f FILE, -l, -s, -n"};
   }
   return {};
 }
@@ -205,7 +216,7 @@ Outcome run_pub(const Invocation& invocation, const PubOptions& options) {
   if (timeout->count() == 0) {
     return Error{Errc::invalid, "--timeout must be greater than 0, such as 30s"};
   }
-  const auto settings = client_settings(options.connection);
+  const auto settings = options.connection.settings();
   if (!settings) return settings.error();
   const auto block = user_properties(options.properties);
   if (!block) return block.error();
@@ -235,10 +246,15 @@ void add_pub_command(CLI::App& app, Invocation& invocation) {
   leave_h_to_host(*pub);
   const auto options = std::make_shared<PubOptions>();
   pub->footer("Example: naru pub -t vehicles/car-0001/telemetry -m '{\"speed\":42}'");
-  pub->add_option("-t,--topic", options->topic, "The topic")->required()->check(fault_of_topic);
+  CLI::Option* topic =
+      pub->add_option("-t,--topic", options->topic, "The topic")->check(fault_of_topic);
   CLI::Option* text = pub->add_option("-m,--message", options->text, "The payload");
   add_nonempty(*pub, "-f,--file", "FILE", options->file, "Read the payload from this file");
-  pub->add_flag("-l,--lines", options->lines, "Publish each line of standard input as a message");
+  pub->add_flag("-l,--lines,--stdin-line", options->lines,
+                "Publish each line of standard input as a message");
+  pub->add_flag("-s,--stdin-file", options->reads_stdin,
+                "Publish all of standard input as one message");
+  pub->add_flag("-n,--null-message", options->is_empty, "Publish an empty message");
   pub->add_option("-q,--qos", options->qos, "Quality of service: 0, 1 or 2")
       ->check(CLI::Range(0, 2))
       ->capture_default_str();
@@ -251,8 +267,10 @@ void add_pub_command(CLI::App& app, Invocation& invocation) {
       ->allow_extra_args(false);
   pub->add_option("--timeout", options->timeout, "Fail if nothing is acknowledged for this long")
       ->capture_default_str();
-  add_connection_options(*pub, options->connection);
+  add_session_options(*pub, options->connection);
+  topic->excludes("-L");
   pub->callback([&invocation, options, text, expiry] {
+    if (options->topic.empty()) options->topic = options->connection.url_topic;
     options->has_text = text->count() > 0;
     options->has_expiry = expiry->count() > 0;
     invocation.run = [&invocation, options] { return run_pub(invocation, *options); };

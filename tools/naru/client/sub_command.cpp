@@ -3,25 +3,29 @@
 
 #include <CLI/CLI.hpp>
 
+#include "broker/mqtt/topics.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
+#include "tools/naru/cli/known_names.hpp"
 #include "tools/naru/cli/message_text.hpp"
 #include "tools/naru/cli/output.hpp"
 #include "tools/naru/cli/seconds_option.hpp"
 #include "tools/naru/cli/time_argument.hpp"
 #include "tools/naru/client/client_loop.hpp"
-#include "tools/naru/client/connection_options.hpp"
+#include "tools/naru/client/session_options.hpp"
 
 namespace naru::tools {
 namespace {
 
 struct SubOptions {
-  ConnectionOptions connection;
-  std::vector<std::string> filters;
+  SessionOptions connection;
+  std::vector<std::string> filters, hidden;
+  std::string format;
   int qos = 1;
   bool persistent = false;
   bool verbose = false;
-  bool no_retained = false;
+  bool no_retained = false, only_retained = false;
+  bool omits_newline = false, exits_when_subscribed = false;
   std::uint64_t count = 0;
   std::uint64_t wait_s = 0;
   std::uint32_t session_expiry_s = 0xffff'ffff;
@@ -34,7 +38,11 @@ class Subscriber final : public ClientOwner {
   Subscriber(ClientLoop& loop, const SubOptions& options, ClientSettings settings, bool json)
       : loop_(loop),
         options_(options),
-        form_{.version = settings.version, .with_topic = options.verbose, .json = json},
+        form_{.version = settings.version,
+              .with_topic = options.verbose,
+              .json = json,
+              .format = options.format,
+              .ends_line = !options.omits_newline},
         connection_(loop, *this, std::move(settings)) {}
 
   Outcome run() {
@@ -55,6 +63,7 @@ class Subscriber final : public ClientOwner {
 
  private:
   void on_event(const ClientEvent& event) override {
+    options_.connection.trace(event);
     switch (event.kind) {
       case ClientEvent::Kind::online: subscribe(); break;
       case ClientEvent::Kind::subscribed: on_subscribed(event); break;
@@ -87,12 +96,18 @@ class Subscriber final : public ClientOwner {
       end({Errc::refused, "the broker refused '" + filter + "': " + in_words(code)});
       return;
     }
+    if (options_.exits_when_subscribed) finish();
   }
 
   // Written out before the acknowledgement is: it goes at the end of the loop's turn, or, where
   // that failed, never.
   void on_message(const mqtt::Publish& message) {
     if (finishing_ || (message.retain && options_.no_retained)) return;
+    if (options_.only_retained && !message.retain) return finish();
+    const auto hides = [&](const std::string& filter) {
+      return mqtt::filter_matches(filter, message.topic);
+    };
+    if (std::ranges::any_of(options_.hidden, hides)) return;
     if (!print(message_text(message, form_, SystemClock{}.wall()))) return give_up();
     if (++received_ == options_.count) finish();
   }
@@ -142,8 +157,16 @@ Result<ClientSettings> subscriber_settings(const SubOptions& options) {
   if (options.connection.is_before_v5() && options.has_session_expiry) {
     return Error{Errc::invalid, "--session-expiry needs MQTT 5, but -V selects an older version"};
   }
-  auto settings = client_settings(options.connection);
+  if (options.filters.empty()) return Error{Errc::invalid, "--topic is required"};
+  for (const std::string& filter : options.filters) {
+    if (std::string fault = fault_of_filter(filter); !fault.empty())
+      return Error{Errc::invalid, std::move(fault)};
+    warn_of_asterisk(filter);
+  }
+  auto settings = options.connection.settings();
   if (!settings) return settings;
+  if (options.has_session_expiry && !options.persistent)
+    print_error("--session-expiry is ignored without a persistent session (-c)");
   if (!options.persistent) return settings;
   if (settings->client_id.empty()) {
     return Error{Errc::invalid, "a persistent session (-c) needs a client id (-i)"};
@@ -154,6 +177,8 @@ Result<ClientSettings> subscriber_settings(const SubOptions& options) {
 }
 
 Outcome run_sub(const Invocation& invocation, const SubOptions& options) {
+  if (invocation.json && !options.format.empty())
+    return Error{Errc::invalid, "-F cannot be used with --json"};
   const auto settings = subscriber_settings(options);
   if (!settings) return settings.error();
   const auto server = server_of(options.connection);
@@ -170,17 +195,21 @@ void add_sub_command(CLI::App& app, Invocation& invocation) {
   const auto options = std::make_shared<SubOptions>();
   sub->footer("Example: naru sub -t 'vehicles/+/telemetry' -v");
   sub->add_option("-t,--topic", options->filters, "Topic filter; may be repeated")
-      ->required()
+      ->allow_extra_args(false)
+      ->check(fault_of_filter)
+      ->type_name("FILTER");
+  sub->add_option("-T,--filter-out", options->hidden,
+                  "Do not print messages that match this; may be repeated")
       ->allow_extra_args(false)
       ->check(fault_of_filter)
       ->type_name("FILTER");
   sub->add_option("-q,--qos", options->qos, "Maximum quality of service: 0, 1 or 2")
       ->check(CLI::Range(0, 2))
       ->capture_default_str();
-  sub->add_flag("-c,--persistent", options->persistent,
+  sub->add_flag("-c,--persistent,--disable-clean-session", options->persistent,
                 "Use a persistent session, which queues messages while offline (needs -i)");
   CLI::Option* expiry =
-      sub->add_option("--session-expiry", options->session_expiry_s,
+      sub->add_option("-x,--session-expiry", options->session_expiry_s,
                       "Session Expiry Interval of a persistent session (MQTT 5; default: never)");
   expiry->type_name("SECONDS")->transform(seconds_between(0, most_seconds));
   sub->add_option("-C,--count", options->count, "Exit after this many messages");
@@ -190,8 +219,22 @@ void add_sub_command(CLI::App& app, Invocation& invocation) {
       ->transform(seconds_between(1, most_seconds));
   sub->add_flag("-R,--no-retained", options->no_retained, "Do not print retained messages");
   sub->add_flag("-v,--verbose", options->verbose, "Print the topic before the payload");
-  add_connection_options(*sub, options->connection);
+  sub->add_flag("--retained-only", options->only_retained,
+                "Exit at the first message that is not a retained one")
+      ->excludes("--no-retained");
+  sub->add_flag("-E", options->exits_when_subscribed, "Exit as soon as the subscriptions are made");
+  sub->add_flag("-N", options->omits_newline, "Print no newline after a message");
+  sub->add_option(
+         "-F", options->format,
+         "Print each message in this format: %t topic, %p payload, %x hexadecimal, %l length, "
+         "%q QoS, %r retain, %I or %U time")
+      ->check(fault_of_format)
+      ->type_name("FORMAT")
+      ->excludes("--verbose");
+  add_session_options(*sub, options->connection);
   sub->callback([&invocation, options, expiry] {
+    if (const std::string& topic = options->connection.url_topic; !topic.empty())
+      options->filters.push_back(topic);
     options->has_session_expiry = expiry->count() > 0;
     invocation.run = [&invocation, options] { return run_sub(invocation, *options); };
   });

@@ -6,6 +6,7 @@
 #include <CLI/CLI.hpp>
 
 #include "tools/naru/cli/argument_checks.hpp"
+#include "tools/naru/cli/known_names.hpp"
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/time_argument.hpp"
 
@@ -18,6 +19,8 @@ struct AlertOptions {
 };
 
 Outcome list_open_alerts(ControlClient& broker, bool json, const AlertOptions& options) {
+  warn_if_undefined(broker, "alerts", options.alert);
+  warn_if_unknown_device(broker, options.device);
   std::string path = "/v1/open-alerts?";
   if (!options.alert.empty()) path += "alert=" + percent_encode(options.alert) + "&";
   if (!options.device.empty()) path += "device=" + percent_encode(options.device) + "&";
@@ -41,6 +44,8 @@ Outcome acknowledge_alert(ControlClient& broker, bool json, const AlertOptions& 
 }
 
 Outcome list_open_trips(ControlClient& broker, bool json, const AlertOptions& options) {
+  warn_if_undefined(broker, "trips", options.trip);
+  warn_if_unknown_device(broker, options.device);
   std::string path = "/v1/open-trips?";
   if (!options.trip.empty()) path += "trip=" + percent_encode(options.trip) + "&";
   if (!options.device.empty()) path += "device=" + percent_encode(options.device) + "&";

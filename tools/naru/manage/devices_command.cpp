@@ -7,6 +7,7 @@
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/confirmation.hpp"
+#include "tools/naru/cli/known_names.hpp"
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/manage/erase_command.hpp"
 #include "tools/naru/manage/tags_command.hpp"
@@ -15,7 +16,7 @@ namespace naru::tools {
 namespace {
 
 struct DevicesOptions {
-  std::string device, prefix, sort, desired, reported, where, signals;
+  std::string device, prefix, sort, desired, reported, where, signals, find;
   std::vector<std::string> tags;
   std::uint64_t limit = no_limit;
   std::optional<std::uint64_t> version;
@@ -34,6 +35,7 @@ Outcome list_devices(ControlClient& broker, bool json, const DevicesOptions& opt
     path.append("tag=").append(percent_encode(tag)).append("&");
   if (!options.where.empty())
     path += "check_names=true&where=" + percent_encode(options.where) + "&";
+  if (!options.find.empty()) path += "find=" + percent_encode(options.find) + "&";
   if (!options.signals.empty()) path += "signals=" + percent_encode(options.signals) + "&";
   const auto devices =
       collect_pages(broker, {.path = path, .name = "devices", .limit = options.limit});
@@ -51,9 +53,17 @@ Outcome list_devices(ControlClient& broker, bool json, const DevicesOptions& opt
   return ExitCode::done;
 }
 
+Error fail_for_device(ControlClient& broker, const DevicesOptions& options, const Error& error) {
+  if (error.code == Errc::not_found) suggest_device(broker, options.device);
+  return with_remedy(error, devices_remedy);
+}
+
 Outcome show_device(ControlClient& broker, bool json, const DevicesOptions& options) {
   const auto device = broker.get("/v1/devices/" + percent_encode(options.device));
-  if (!device) return with_remedy(device.error(), devices_remedy);
+  if (!device && device.error().code != Errc::not_found) return device.error();
+  if (const std::string refusal = describe_refusal(broker, options.device); !refusal.empty())
+    print_error(refusal);
+  if (!device) return fail_for_device(broker, options, device.error());
   print_object(*device, json);
   return ExitCode::done;
 }
@@ -74,6 +84,7 @@ Outcome run_state(ControlClient& broker, bool json, const DevicesOptions& option
   }
   if (options.version) update["version"] = *options.version;
   if (!update.is_null()) {
+    warn_if_unknown_device(broker, options.device);
     request.method = "PATCH";
     request.body = json_text(update);
   }
@@ -83,7 +94,7 @@ Outcome run_state(ControlClient& broker, bool json, const DevicesOptions& option
       return meant.error();
   }
   auto state = broker.call(request);
-  if (!state) return with_remedy(state.error(), devices_remedy);
+  if (!state) return fail_for_device(broker, options, state.error());
   if (options.deletes) print_error(whole + " was deleted");
   if (!json) state->erase("metadata");
   print_object(*state, json);
@@ -109,6 +120,8 @@ void add_devices_command(CLI::App& app, Invocation& invocation) {
       list.add_flag("--connected", options->connected, "List only connected devices");
   list.add_flag("--offline", options->offline, "List only offline devices")->excludes(connected);
   list.add_option("--prefix", options->prefix, "List only ids that begin with this");
+  add_nonempty(list, "--find", "TEXT", options->find,
+               "List only devices with this in their id or in a tag, such as a plate");
   list.add_option("--tag", options->tags, "List only devices with this tag; can be repeated")
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false)

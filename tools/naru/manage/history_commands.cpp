@@ -7,6 +7,7 @@
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
+#include "tools/naru/cli/known_names.hpp"
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/time_argument.hpp"
 
@@ -25,7 +26,8 @@ struct HistoryOptions {
 };
 
 // The path ends with '?' or '&'.
-Result<std::string> history_path(const HistoryOptions& options, const char* route) {
+Result<std::string> history_path(ControlClient& broker, const HistoryOptions& options,
+                                 const char* route) {
   std::string path = "/v1/devices/" + percent_encode(options.device) + "/" + route + "?";
   const WallMillis now = SystemClock{}.wall();
   const bool is_one_day = options.from == options.to && broker::is_date_alone(options.to);
@@ -41,6 +43,8 @@ Result<std::string> history_path(const HistoryOptions& options, const char* rout
   if (options.points) path += "points=" + std::to_string(*options.points) + "&";
   if (!options.stream.empty()) path += "stream=" + percent_encode(options.stream) + "&";
   if (options.is_exhaustive) path += "exhaustive=true&";
+  const auto device = broker.get("/v1/devices/" + percent_encode(options.device));
+  if (!device && device.error().code == Errc::not_found) suggest_device(broker, options.device);
   return path;
 }
 
@@ -52,7 +56,7 @@ Outcome outcome_of_history(const Json& answer) {
 }
 
 Outcome print_signal_history(ControlClient& broker, bool json, const HistoryOptions& options) {
-  auto path = history_path(options, "history");
+  auto path = history_path(broker, options, "history");
   if (!path) return path.error();
   *path += "order=" + options.order;
   if (!options.signals.empty()) *path += "&signals=" + percent_encode(options.signals);
@@ -80,7 +84,7 @@ Outcome print_signal_history(ControlClient& broker, bool json, const HistoryOpti
 Outcome print_device_track(ControlClient& broker, bool json, const HistoryOptions& options) {
   if (json && options.format != "geojson")
     return Error{Errc::invalid, "--json cannot be used with --format " + options.format};
-  auto path = history_path(options, "track");
+  auto path = history_path(broker, options, "track");
   if (!path) return path.error();
   *path += "format=" + options.format;
   const auto text = broker.text({.path = *path, .limit = history_time});
@@ -93,7 +97,7 @@ Outcome print_device_track(ControlClient& broker, bool json, const HistoryOption
 
 Outcome print_device_log(ControlClient& broker, bool json, const HistoryOptions& options,
                          const char* name, const std::vector<Column>& columns) {
-  const auto path = history_path(options, name);
+  const auto path = history_path(broker, options, name);
   if (!path) return path.error();
   return print_pages(broker, {.path = *path, .name = name}, columns, json);
 }

@@ -7,6 +7,7 @@
 #include "broker/text/csv_table.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/file_argument.hpp"
+#include "tools/naru/cli/known_names.hpp"
 
 namespace naru::tools {
 namespace {
@@ -24,11 +25,13 @@ Outcome run_tags(ControlClient& broker, bool json, const TagsOptions& options) {
   if (options.replaces || !options.tags.empty()) {
     const auto tags = parse_tag_arguments(options.tags);
     if (!tags) return tags.error();
+    warn_if_unknown_device(broker, options.device);
     request.method = options.replaces ? "PUT" : "PATCH";
     request.body = json_text(Json{{"tags", *tags}});
   }
   const auto answer = broker.call(request);
   if (!answer) return answer.error();
+  if (request.body.empty() && answer->at("tags").empty()) suggest_device(broker, options.device);
   if (json) {
     print_json(*answer);
     return ExitCode::done;

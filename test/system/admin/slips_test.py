@@ -1,0 +1,198 @@
+"""A slip in a configuration or on the command line gets a warning that names the remedy."""
+
+import json
+import subprocess
+
+import pytest
+
+from cluster_actions import await_format
+from command_devices import report
+from http_api import run_naru
+from narud_server import STATE_RULE, naru_binary, narud_binary, wait_until
+from raw_mqtt import V5
+
+RULE = {"from": "vehicles/+/telemetry", "to": "$state", "key": "${topic[1]}"}
+SLIPS = [
+    ("rule", {**RULE, "key": "{topic[1]}"}, "every message gets the key"),
+    ("rule", {**RULE, "key": "${topic[1]} # the car"}, "a part of the key"),
+    ("rule", {**RULE, "key": "${topic[3]}"}, "has no topic[3]"),
+    ("rule", {**RULE, "from": "vehicles/*/telemetry"}, "* is no wildcard"),
+    ("rule", {**RULE, "from": '"vehicles/+/telemetry"'}, "quotes are a part of the filter"),
+    ("rule", {**RULE, "where": "'speed > 5'"}, "one string or name"),
+    ("rule", {**RULE, "where": 'status = "parked"'}, "write 'parked'"),
+    ("alert", {"when": '"battery < 20"'}, "one string or name"),
+    ("alert", {"when": "door = open"}, "write 'open'"),
+    ("trip", {"begin": "gear in (\"D\", 'R')"}, "write 'D'"),
+    ("alert", {"silent": "10m"}, "no rule has 'to $state'"),
+]
+
+
+def check(directory, text):
+    (directory / "naru.conf").write_text(f"listener 1883\nallow_anonymous true\n{text}\n")
+    return subprocess.run(
+        [narud_binary(), "--check", "-c", "naru.conf"],
+        cwd=directory,
+        text=True,
+        capture_output=True,
+        check=False,
+    )
+
+
+@pytest.mark.parametrize(("kind", "options", "doubt"), SLIPS)
+def test_the_file_and_the_api_warn_alike(start_broker, tmp_path, kind, options, doubt):
+    lines = [f"{kind} slip", *(f"{key} {value}" for key, value in options.items())]
+    done = check(tmp_path, "\n".join(lines))
+    assert done.returncode == 0
+    assert doubt in done.stderr
+    status, answer = start_broker().api("PUT", f"/v1/{kind}s/slip", options)
+    assert status == 201
+    assert any(doubt in each for each in answer["warnings"])
+
+
+def test_sound_definitions_get_no_warning(tmp_path):
+    sections = (
+        "rule house\nfrom house/meter\nto $state\nkey meter\n"
+        "alert differs\nwhen locked != desired.locked and 'open' = door\n"
+    )
+    assert "rule " not in (warnings := check(tmp_path, STATE_RULE + sections).stderr)
+    assert "alert " not in warnings
+
+
+@pytest.mark.parametrize(
+    ("text", "remedy"),
+    [
+        ("listener localhost:1884", "write the port first"),
+        ("alert a\nwhen a > 1 && b > 1", "write 'and'"),
+    ],
+)
+def test_an_error_names_the_remedy(tmp_path, text, remedy):
+    assert remedy in check(tmp_path, text).stderr
+
+
+@pytest.fixture
+def site(start_broker):
+    node = start_broker("shards 2", STATE_RULE + "alert low-battery\nwhen battery < 20\n")
+    for car in "car-0001", "van-0002":
+        report(node, car, lat=50, lon=8)
+    assert run_naru(node, "devices", "tags", "van-0002", "plate=67HA3421").stderr == ""
+    return node
+
+
+@pytest.mark.parametrize(
+    ("words", "warning"),
+    [
+        ("cmd send car-001 lock", "did you mean 'car-0001'?"),
+        ("cmd send car-* lock", "not as a pattern"),
+        ("cmd list cra-0001", "did you mean 'car-0001'?"),
+        ("devices show 67ha3421", "did you mean 'van-0002'?"),
+        ("devices state CAR-0001", "did you mean 'car-0001'?"),
+        ("devices tags car-0011 a=b", "did you mean 'car-0001'?"),
+        ("devices trips car-00001", "did you mean 'car-0001'?"),
+        ("alert open --alert low-batery", "did you mean 'low-battery'?"),
+        ("trip open --device car0001", "did you mean 'car-0001'?"),
+        ("devices list --ofline", "did you mean '--offline'?"),
+        ("stream tail telemetry --lim=3", "did you mean '--limit'?"),
+        ("retained list cars/*", "* is no wildcard"),
+        ("cmd send car-0001 lock --timeout 1s", "ignored without --wait"),
+        ("nodes --force", "ignored"),
+    ],
+)
+def test_naru_warns_of_a_slip(site, words, warning):
+    assert warning in run_naru(site, *words.split()).stderr
+
+
+def test_a_device_is_found_by_a_part_of_a_tag(site):
+    listed = json.loads(run_naru(site, "--json", "devices", "list", "--find", "ha34").stdout)
+    assert [each["id"] for each in listed] == ["van-0002"]
+    for query in "find=3421", "find=VAN", "tag=plate=67HA3421", "where=tag('plate')>'1'":
+        assert [each["id"] for each in site.get(f"/v1/positions?{query}")["positions"]] == [
+            "van-0002"
+        ]
+    assert site.get("/v1/devices?search=3421")["devices"] == []
+    assert site.api("GET", "/v1/devices?find=" + "x" * 65)[0] == 400
+
+
+def test_every_noun_takes_list_and_delete(site):
+    for noun in "held", "subscriptions", "sources", "sinks", "nodes", "lanes", "routes":
+        done = run_naru(site, noun, "list", "--json")
+        assert (done.returncode, done.stdout) == (0, run_naru(site, noun, "--json").stdout), noun
+    assert run_naru(site, "devices", "delete", "car-0001", "--all", "--yes").returncode == 0
+    assert site.api("GET", "/v1/devices/car-0001")[0] == 404
+    for noun in "clients", "retained", "token", "ca", "nodes", "sinks", "rule", "zone":
+        assert run_naru(site, noun, "delete", "--help").returncode == 0, noun
+
+
+def test_a_refusal_is_shown_through_every_node(start_cluster, join, tmp_path):
+    (tmp_path / "passwords").touch(0o600)
+    nodes = await_format(start_cluster(f"shards 2\npassword_file {tmp_path}/passwords"))
+    assert nodes[0].get("/v1/clients/car1/refusal") == {"refusal": None}
+    for node in nodes[:2]:
+        join(node, V5, "car1", username="car1", password="wrong", expect_code=0x86)
+    refusal = nodes[2].get("/v1/clients/car1/refusal")["refusal"]
+    assert (refusal["count"], refusal["user"]) == (2, "car1")
+    assert refusal["cause"] in run_naru(nodes[2], "clients", "explain", "car1").stdout
+    assert refusal["cause"] in run_naru(nodes[2], "devices", "show", "car1").stderr
+
+
+def test_pub_and_sub_take_the_options_of_mosquitto(site):
+    url = f"mqtt://127.0.0.1:{site.port}/"
+
+    def pub(topic, *words, typed=b""):
+        return subprocess.run(
+            [naru_binary(), "pub", "-L", url + topic, *words],
+            input=typed,
+            capture_output=True,
+            check=True,
+            timeout=60,
+        )
+
+    pub("a/lines", "-r", "-s", typed=b"1\n2")
+    pub("a/hidden", "-r", "-m", "x")
+    pub("a/cleared", "-r", "-m", "x")
+    assert b"CONNACK" in pub("a/cleared", "-r", "-n", "-d").stderr
+    with subprocess.Popen(
+        [
+            naru_binary(),
+            "sub",
+            "-L",
+            url + "a/#",
+            "-i",
+            "watcher",
+            "-T",
+            "+/hidden",
+            "--retained-only",
+            "-N",
+            "-F",
+            r"%t\t%x %l %r;",
+        ],
+        stdout=subprocess.PIPE,
+    ) as sub:
+        wait_until(lambda: (site.session("watcher") or {}).get("subscriptions"), what="the filter")
+        pub("a/live", "-m", "x")
+        assert sub.communicate(timeout=60)[0] == b"a/lines\t310a32 3 1;"
+    for words in ["-F", "%z", "-t", "a"], ["-L", "http://host/a"], []:
+        assert run_naru(site, "sub", *words).returncode == 2
+
+
+def test_a_will_of_naru_sub_is_published(site, join):
+    listener = join(site)
+    listener.subscribe("gone", 1)
+    with subprocess.Popen(
+        [
+            naru_binary(),
+            "sub",
+            "-p",
+            str(site.port),
+            "-i",
+            "mortal",
+            "-t",
+            "a",
+            "--will-topic",
+            "gone",
+            "--will-payload",
+            "bye",
+        ]
+    ) as sub:
+        wait_until(lambda: (site.session("mortal") or {}).get("subscriptions"), what="the filter")
+        sub.kill()
+    assert listener.take().payload == b"bye"
