@@ -1,12 +1,14 @@
 // The navigation, and the page that the address names.
 import type { VNode } from "preact";
 import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
-import { isReachable, path } from "./api/client";
+import { doubts, isReachable, path } from "./api/client";
 import { shortfalls, useGet } from "./api/hooks";
 import { logOut, may, type Session } from "./api/session";
+import { Access } from "./pages/access/Access";
 import { Alerts } from "./pages/alerts/Alerts";
 import { DefinitionPage } from "./pages/alerts/DefinitionPage";
 import { ALERT, TRIP } from "./pages/alerts/kinds";
+import { NewAlertCount } from "./pages/alerts/OpenAlerts";
 import { CampaignPage } from "./pages/Campaign";
 import { Certificates } from "./pages/Certificates";
 import { Cluster } from "./pages/Cluster";
@@ -17,6 +19,7 @@ import { Overview } from "./pages/Overview";
 import { Pipeline } from "./pages/pipeline/Pipeline";
 import { RulePage } from "./pages/pipeline/RulePage";
 import { SinkPage } from "./pages/pipeline/SinkPage";
+import { Streams } from "./pages/pipeline/Streams";
 import { Topics } from "./pages/topics/Topics";
 import { Zones } from "./pages/Zones";
 import { href, replaceAddress, route } from "./router";
@@ -24,7 +27,7 @@ import { useStore } from "./store";
 import { toggleTheme } from "./theme";
 import { sentence } from "./ui/format";
 import { Icon, type IconName } from "./ui/icons";
-import { Empty, Failure, PageHead } from "./ui/parts";
+import { Empty, Failure, Note, PageHead } from "./ui/parts";
 
 const SECTIONS: [IconName, string][] = [
   ["overview", "Overview"],
@@ -34,6 +37,7 @@ const SECTIONS: [IconName, string][] = [
   ["pipeline", "Pipeline"],
   ["topics", "Topics"],
   ["cluster", "Cluster"],
+  ["access", "Access"],
 ];
 
 function Page({
@@ -60,6 +64,8 @@ function Page({
   if (section === "pipeline") return <Pipeline />;
   if (section === "rules") return <RulePage name={name} />;
   if (section === "sinks") return <SinkPage name={name} />;
+  if (section === "streams") return <Streams name={name} />;
+  if (section === "access") return <Access />;
   if (section === "topics") return <Topics />;
   if (section === "cluster") return <Cluster />;
   return (
@@ -82,6 +88,26 @@ function Shortfall() {
   );
 }
 
+function Doubts() {
+  const texts = useStore(doubts);
+  if (texts.length === 0) return null;
+  return (
+    <Note tone="warn">
+      <div class="row between">
+        <div>
+          <strong>Saved, but it may not do what you mean.</strong>
+          {texts.map((text) => (
+            <p key={text}>{text}</p>
+          ))}
+        </div>
+        <button type="button" onClick={() => doubts.set([])}>
+          Dismiss
+        </button>
+      </div>
+    </Note>
+  );
+}
+
 export function Shell({ session }: { session: Session }): VNode {
   const [section = "overview", name] = useStore(route).path;
   const reachable = useStore(isReachable);
@@ -97,6 +123,7 @@ export function Shell({ session }: { session: Session }): VNode {
     {
       rules: "pipeline",
       sinks: "pipeline",
+      streams: "pipeline",
       certificates: "fleet",
       zones: "fleet",
       alert: "alerts",
@@ -108,9 +135,12 @@ export function Shell({ session }: { session: Session }): VNode {
         <img src="icon.svg" alt="" /> Naru
       </a>
       <nav aria-label="Sections">
-        {SECTIONS.filter(([key]) => key === "fleet" || may("getStatus")).map(([key, label]) => (
+        {SECTIONS.filter(
+          ([key]) => key === "fleet" || may(key === "access" ? "listTokens" : "getStatus"),
+        ).map(([key, label]) => (
           <a key={key} href={href(key)} aria-current={key === current ? "page" : undefined}>
             <Icon name={key} /> <span>{label}</span>
+            {key === "alerts" && <NewAlertCount />}
           </a>
         ))}
       </nav>
@@ -136,6 +166,7 @@ export function Shell({ session }: { session: Session }): VNode {
           </div>
         )}
         {reachable && <Shortfall />}
+        <Doubts />
         <Page key={`${section}/${name}`} section={section} name={name} devices={session.devices} />
       </main>
     </div>

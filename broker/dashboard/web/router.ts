@@ -25,6 +25,19 @@ function parse(): Route {
 export const route = new Store(parse());
 addEventListener("hashchange", () => route.set(parse()));
 
+const lastQueries = new Map<string, string>();
+function noteQuery({ path, query }: Route): void {
+  if (path.length === 1) lastQueries.set(href(...path), query.toString());
+}
+noteQuery(route.value);
+route.listeners.add(noteQuery);
+
+/** Returns the address of a section as the user has left it, with its filters and columns. */
+export function lastAddress(section: string): string {
+  const query = lastQueries.get(href(section));
+  return href(section) + (query ? "?" + query : "");
+}
+
 export function href(...path: string[]): string {
   return "#/" + path.map(encodeURIComponent).join("/");
 }

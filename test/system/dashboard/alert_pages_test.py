@@ -123,7 +123,7 @@ def test_a_zone_is_drawn_around_a_car_and_another_is_uploaded(site, open_tab):
     expect_map(tab, "2 devices, 2 zones")
     assert page.locator("#planted").count() == 0
     tab.screenshot("zones")
-    page.get_by_role("row").filter(has_text="charger").get_by_role("button").click()
+    page.get_by_role("row").filter(has_text="charger").get_by_role("button", name="Delete").click()
     tab.confirm("Delete")
     tab.go("fleet?where=in_zone('depot')")
     expect(tab.card("Devices").get_by_role("link")).to_have_text(["car1"])

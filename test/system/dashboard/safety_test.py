@@ -20,7 +20,7 @@ from raw_mqtt import V5
 PAGES = ("overview", "fleet", "fleet/car1", "commands", "pipeline", "rules", "topics", "cluster",
          "alerts", "alert", "trip", "zones", "fleet/car1?range=1000-2000")
 COMMANDER = {"Send", "Cancel", "Review and start", "Publish", "Acknowledge", "Set tag",
-             "Import tags"}
+             "Import tags", "Set desired"}
 OPERATOR = COMMANDER | {"Redrive", "New rule", "New alert", "New trip", "New zone"}
 
 

@@ -25,6 +25,9 @@ export const isReachable = new Store(true);
 /** The broker's reason for rejecting the token, or an empty string. */
 export const rejection = new Store("");
 
+/** What the broker finds doubtful about the definition that was saved last. */
+export const doubts = new Store<string[]>([]);
+
 type Query = Record<string, string | number | boolean | null | undefined>;
 
 /** Builds a path below /v1. Empty parameters are left out. */
@@ -76,7 +79,9 @@ export async function call<T>(method: string, url: string, body?: object | strin
   const text = typeof body === "object" && !(body instanceof Blob) ? JSON.stringify(body) : body;
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   const response = await open(url, { method, body: text, signal }, "application/json");
-  return parseJson(await response.text().catch(() => Promise.reject(unreachable()))) as T;
+  const answer = parseJson(await response.text().catch(() => Promise.reject(unreachable())));
+  if (method === "PUT") doubts.set((answer as { warnings?: string[] }).warnings ?? []);
+  return answer as T;
 }
 
 /** Describes what an answer lacks. Returns undefined for a complete answer. */

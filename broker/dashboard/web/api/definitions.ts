@@ -19,3 +19,18 @@ export async function createDefinition(
   }
   await call("PUT", path([collection, name]), body);
 }
+
+/**
+ * Returns the request that saves a definition with these changes. An empty text removes its option.
+ * Options that the form lacks, as of a newer node, stay as they are.
+ */
+export function withOptions(
+  original: JsonObject = {},
+  changes: Record<string, string>,
+): JsonObject {
+  const isOption = (key: string) => !["name", "source", "problem", "warnings"].includes(key);
+  const entries = Object.entries({ ...original, ...changes });
+  return Object.fromEntries(
+    entries.filter(([key]) => isOption(key) && changes[key]?.trim() !== ""),
+  );
+}

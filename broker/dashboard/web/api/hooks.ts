@@ -1,5 +1,6 @@
 // Loading and changing things from a component.
 import { useCallback, useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useRemembered } from "../drafts";
 import { Store } from "../store";
 import { call, gapOf, isOutage, path } from "./client";
 
@@ -131,21 +132,39 @@ export function useAction(): Action {
 }
 
 /** The text fields of a form. Spread bind("name") into an input. */
-export function useFields<T extends Record<string, string>>(
-  initial: T,
-): {
+export interface Fields<T> {
   values: T;
   set: (change: Partial<T>) => void;
-  bind: (name: keyof T) => { value: string; onInput: (event: Event) => void };
-} {
-  const [values, setValues] = useState(initial);
+  bind: (name: keyof T & string) => {
+    name: string;
+    value: string;
+    onInput: (event: Event) => void;
+  };
+}
+
+function fieldsOf<T extends Record<string, string>>([values, setValues]: [
+  T,
+  (change: (old: T) => T) => void,
+]): Fields<T> {
   const set = (change: Partial<T>) => setValues((old) => ({ ...old, ...change }));
-  const bind = (name: keyof T) => ({
+  const bind = (name: keyof T & string) => ({
+    name,
     value: values[name] as string,
     onInput: (event: Event) =>
       set({ [name]: (event.currentTarget as HTMLInputElement).value } as Partial<T>),
   });
   return { values, set, bind };
+}
+
+/** For secrets and confirmations, which must not outlast their form. */
+export function useFields<T extends Record<string, string>>(initial: T): Fields<T> {
+  return fieldsOf(useState(initial));
+}
+
+/** The input returns with its page, unless `initial` has changed meanwhile. */
+export function useDraft<T extends Record<string, string>>(initial: T): Fields<T> {
+  const [key] = useState(() => JSON.stringify(initial));
+  return fieldsOf(useRemembered(key, initial));
 }
 
 /** Follows `text` once it has stopped changing. */

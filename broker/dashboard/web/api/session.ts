@@ -1,4 +1,5 @@
 // Login. The roles that the routes need come from the broker's OpenAPI document.
+import { forgetAllDrafts } from "../drafts";
 import { replaceAddress, route } from "../router";
 import { Store } from "../store";
 import { get, path, rejection, token } from "./client";
@@ -54,6 +55,7 @@ export function logOut(): void {
     if (storage.getItem(KEY) === token.value) storage.removeItem(KEY);
   }
   token.set("");
+  forgetAllDrafts();
   session.set(null);
 }
 

@@ -59,6 +59,7 @@ export interface Device {
   node: number | null;
   protocol: string | null;
   identity: string | null;
+  gateway?: string;
   disconnect_reason: string | null;
   queued: number;
   position: Position | null;
@@ -106,12 +107,14 @@ export interface Guard {
 
 export interface Command {
   id: string;
+  device: string;
   name: string;
   payload: Json;
   group: string | null;
   guard?: Guard;
   sender?: string | null;
   state: string;
+  queued_reason?: string;
   created_at: number;
   expires_at: number;
   states: { state: string; at: number }[];
@@ -132,6 +135,8 @@ export interface Campaign {
   match: string | null;
   where: string | null;
   rate: number | null;
+  abort: { failed_percent: number; min_results?: number } | null;
+  start_at: number;
   created_at: number;
   devices: number;
   totals: Record<string, number>;
@@ -240,6 +245,8 @@ export interface Member {
   replicas?: number;
   zone?: string | null;
   witness?: boolean;
+  name?: string;
+  version?: string;
 }
 
 export interface Members {
@@ -293,12 +300,18 @@ export interface AlertEvent {
   reason?: string;
   at: number;
   values: JsonObject;
+  feature?: string;
+  tags?: JsonObject;
+  late?: boolean;
 }
 
 export interface Trip {
   trip: string;
   started_at: number;
   ended_at: number;
-  distance_m: number;
+  distance_m: number | null;
   top_speed: number | null;
+  reason?: string;
+  tags?: JsonObject;
+  late?: boolean;
 }

@@ -9,6 +9,7 @@ import { useStore } from "../store";
 import { theme } from "../theme";
 import { count } from "../ui/format";
 import { Icon } from "../ui/icons";
+import { loadName } from "../ui/names";
 import { Painter } from "./painter";
 import { Streets } from "./Streets";
 import { useZones } from "./useZones";
@@ -65,6 +66,11 @@ export function VehicleMap(props: Props): VNode {
     map.on("mousemove", ({ containerPoint }) => {
       const vehicle = painter.find(containerPoint);
       element.title = vehicle?.id ?? "";
+      if (vehicle) {
+        void loadName(vehicle.id).then((name) => {
+          if (element.title === vehicle.id) element.title = name;
+        });
+      }
       element.style.cursor = onCorner.current ? "crosshair" : vehicle ? "pointer" : "";
     });
     map.on("click", ({ containerPoint, latlng, originalEvent }) => {

@@ -5,7 +5,7 @@ import { useGet } from "../api/hooks";
 import { may } from "../api/session";
 import type { Campaign, CampaignResult } from "../api/types";
 import { href, useParameter } from "../router";
-import { exactDuration, number, valueText } from "../ui/format";
+import { exactDuration, moment, number, valueText } from "../ui/format";
 import { Choice, ConfirmButton, usePager } from "../ui/forms";
 import {
   Badge,
@@ -38,13 +38,20 @@ export function selectionOf({ match, where }: Campaign): string {
 }
 
 /** Rows for Facts. */
-export function commandFacts({ command }: Campaign): [string, ComponentChildren][] {
+export function commandFacts({
+  command,
+  abort,
+  start_at,
+  created_at,
+}: Campaign): [string, ComponentChildren][] {
   const { payload = null, guard, group, expires_s = 60 } = command;
   return [
     ["Payload", payload === null ? null : <code>{valueText(payload)}</code>],
     ["Guard", guard ? <GuardText guard={guard} /> : "none"],
     ["Group", group],
     ["Expires after", exactDuration(expires_s)],
+    ["Start", start_at > created_at ? moment(start_at) : null],
+    ["Aborts at", abort && `${abort.failed_percent} % failed, after ${abort.min_results} results`],
   ];
 }
 
@@ -77,7 +84,7 @@ export function CampaignProgress({ campaign }: { campaign: Campaign }): VNode {
 
 function Results({ campaign }: { campaign: Campaign }) {
   const [state, setState] = useParameter("state");
-  const pager = usePager(state);
+  const pager = usePager("results", state);
   const query = { state, limit: 50, after: pager.after };
   const page = useGet<{ results: CampaignResult[]; next: string | null }>(
     path(["campaigns", campaign.id, "results"], query),

@@ -5,7 +5,7 @@ import { useGet, useLaneCheck } from "../api/hooks";
 import { may } from "../api/session";
 import type { Certificate, CertificatePage } from "../api/types";
 import { href, useParameter } from "../router";
-import { count, duration } from "../ui/format";
+import { count, moment, duration } from "../ui/format";
 import { Choice, ConfirmButton, usePager } from "../ui/forms";
 import { Badge, Card, DeviceLink, Empty, Note, PageHead, Table, When } from "../ui/parts";
 
@@ -15,7 +15,7 @@ const SOON_DAYS = 30;
 function Expiry({ at }: { at: number }) {
   const seconds = (at - Date.now()) / 1000;
   const text = seconds > 0 ? `in ${duration(seconds)}` : `${duration(-seconds)} ago`;
-  return <time title={new Date(at).toLocaleString()}>{text}</time>;
+  return <time title={moment(at)}>{text}</time>;
 }
 
 function Row({ certificate, reload }: { certificate: Certificate; reload: () => void }) {
@@ -64,7 +64,7 @@ export function ExpiryNote(): VNode | null {
 
 export function Certificates(): VNode {
   const [days, setDays] = useParameter("days", String(SOON_DAYS));
-  const pager = usePager(days);
+  const pager = usePager("certificates", days);
   const within = days === "all" ? undefined : (Number(days) || SOON_DAYS) * DAY_S;
   const query = { expires_within_s: within, limit: 50, after: pager.after };
   const page = useGet<CertificatePage>(path(["ca", "certificates"], query), 5000);

@@ -73,6 +73,8 @@ function NodeCard({ view, member }: { view: View; member: Member }) {
       <div class="stack">
         <Facts
           rows={[
+            ["Name", member.name],
+            ["Version", member.version],
             ["Address", member.address],
             ["Zone", member.zone],
             [

@@ -3,11 +3,12 @@ import { Fragment, type VNode } from "preact";
 import { useState } from "preact/hooks";
 import { call, path, requireComplete } from "../api/client";
 import { newId } from "../api/commands";
-import { useAction, useFields, useGet } from "../api/hooks";
+import { useAction, useDraft, useGet } from "../api/hooks";
 import { may } from "../api/session";
 import type { Campaign, DryRun } from "../api/types";
+import { forgetDrafts } from "../drafts";
 import { href, navigate } from "../router";
-import { count, number, sentence } from "../ui/format";
+import { count, number, sentence, zoneAt } from "../ui/format";
 import { ConfirmDialog, Field, Form } from "../ui/forms";
 import {
   Card,
@@ -24,6 +25,7 @@ import {
 } from "../ui/parts";
 import { CampaignBadge, CampaignProgress, commandFacts, failuresOf, selectionOf } from "./Campaign";
 import { CommandFields, useCommandDraft } from "./CommandFields";
+import { HeldCommands } from "./HeldCommands";
 
 interface Review {
   dryRun: DryRun;
@@ -39,7 +41,12 @@ function ReviewDialog({ dryRun, start, onClose }: Review & { onClose: () => void
       title={`Send to ${count(devices, "device")}?`}
       verb="Start campaign"
       isDestructive={warnings !== undefined}
-      work={() => start().then(({ id }) => navigate("commands", id))}
+      work={() =>
+        start().then(({ id }) => {
+          forgetDrafts();
+          navigate("commands", id);
+        })
+      }
       onClose={onClose}
     >
       <div class="stack">
@@ -72,19 +79,49 @@ function ReviewDialog({ dryRun, start, onClose }: Review & { onClose: () => void
   );
 }
 
+function parseTags(lines: string): Record<string, string> {
+  const pairs = lines
+    .trim()
+    .split(/\s*\n\s*/)
+    .map((line): [string, string] => {
+      const [, key, value = ""] = /^(.+?)=(.*)$/.exec(line) ?? [];
+      if (!key) throw new Error("Write each tag as KEY=VALUE on its own line.");
+      return [key.trim(), value.trim()];
+    });
+  return Object.fromEntries(pairs);
+}
+
 function NewCampaign() {
   const draft = useCommandDraft("600");
-  const { values, bind } = useFields({ match: "", where: "", rate: "", abort: "" });
+  const { values, bind } = useDraft({
+    id: "",
+    match: "",
+    where: "",
+    devices: "",
+    tags: "",
+    start_at: "",
+    rate: "",
+    failed_percent: "",
+    min_results: "",
+  });
   const [planned, setPlanned] = useState<Review>();
   const action = useAction();
   const review = async () => {
     const command = draft.json();
     const plan = {
-      id: newId(),
-      match: values.match,
+      id: values.id || newId(),
+      match: values.match || undefined,
       where: values.where || undefined,
+      devices: values.devices.trim() ? values.devices.trim().split(/\s*\n\s*/) : undefined,
+      tags: values.tags.trim() ? parseTags(values.tags) : undefined,
+      start_at: values.start_at ? Date.parse(values.start_at) : undefined,
       rate: Number(values.rate) || undefined,
-      abort: values.abort ? { failed_percent: Number(values.abort), min_results: 10 } : undefined,
+      abort: values.failed_percent
+        ? {
+            failed_percent: Number(values.failed_percent),
+            min_results: Number(values.min_results) || 10,
+          }
+        : undefined,
     };
     const post = (more: object) => {
       const fields = JSON.stringify({ ...plan, ...more }).slice(0, -1);
@@ -103,7 +140,12 @@ function NewCampaign() {
         <CommandFields draft={draft} />
         <div class="fields">
           <Field label="Devices" hint="* matches any text.">
-            <input class="mono" required placeholder="car-*" {...bind("match")} />
+            <input
+              class="mono"
+              required={!values.devices.trim()}
+              placeholder="car-*"
+              {...bind("match")}
+            />
           </Field>
           <Field label="Only where" hint="Optional. Tests the state and tag('KEY').">
             <input class="mono" placeholder="speed = 0" {...bind("where")} />
@@ -111,10 +153,39 @@ function NewCampaign() {
           <Field label="Devices per second">
             <input type="number" min={1} placeholder="no limit" {...bind("rate")} />
           </Field>
-          <Field label="Abort at % failed" hint="Applies after 10 results.">
-            <input type="number" min={1} max={100} placeholder="never" {...bind("abort")} />
+          <Field
+            label="Abort at % failed"
+            hint={`Applies after ${Number(values.min_results) || 10} results.`}
+          >
+            <input
+              type="number"
+              min={1}
+              max={100}
+              placeholder="never"
+              {...bind("failed_percent")}
+            />
           </Field>
         </div>
+        <details open={Boolean(values.devices || values.tags || values.start_at || values.id)}>
+          <summary>More options</summary>
+          <div class="fields">
+            <Field label="List of ids" hint="One on each line, in place of a pattern.">
+              <textarea class="mono" rows={2} {...bind("devices")} />
+            </Field>
+            <Field label="Only with tags" hint="KEY=VALUE on each line.">
+              <textarea class="mono" rows={2} {...bind("tags")} />
+            </Field>
+            <Field label="Start" hint={`In ${zoneAt(Date.now())}. Empty means now.`}>
+              <input type="datetime-local" {...bind("start_at")} />
+            </Field>
+            <Field label="Results before an abort">
+              <input type="number" min={1} placeholder="10" {...bind("min_results")} />
+            </Field>
+            <Field label="Id of the campaign">
+              <input placeholder="generated" {...bind("id")} />
+            </Field>
+          </div>
+        </details>
         <Failure error={action.error} />
         <div class="row">
           <button class="primary" disabled={action.busy}>
@@ -133,6 +204,7 @@ export function Commands(): VNode {
   return (
     <>
       <PageHead title="Commands" />
+      <HeldCommands />
       {may("createCampaign") && <NewCampaign />}
       <Card title="Campaigns" flush>
         <When of={list}>

@@ -1,13 +1,24 @@
 import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import { path } from "../api/client";
-import { useFields, useGet, usePoll, useSettled, type Loaded, type Read } from "../api/hooks";
+import { useHasFormat4 } from "../api/format";
+import {
+  useDraft,
+  useFields,
+  useGet,
+  usePoll,
+  useSettled,
+  type Loaded,
+  type Read,
+} from "../api/hooks";
 import { may } from "../api/session";
 import type { Device, JsonObject, Vehicle } from "../api/types";
 import { VehicleMap } from "../map/VehicleMap";
 import { href, navigate, useParameter } from "../router";
+import { useStore } from "../store";
 import { number, reading } from "../ui/format";
 import { Choice, Field, Form, usePager } from "../ui/forms";
+import { nameTag } from "../ui/names";
 import {
   Card,
   Count,
@@ -25,20 +36,28 @@ import { TagImport } from "./TagImport";
 
 type Page = { next: string | null };
 
-async function loadPositions(read: Read): Promise<Vehicle[]> {
+type Selection = { find?: string; where?: string };
+
+async function loadPositions(read: Read, selection: Selection): Promise<Vehicle[]> {
   const pages: Vehicle[][] = [];
   let after: string | null = "";
   while (after !== null) {
-    const page: Page & { positions: Vehicle[] } = await read(path("positions", { after }));
+    const page: Page & { positions: Vehicle[] } = await read(
+      path("positions", { ...selection, after }),
+    );
     pages.push(page.positions);
     after = page.next;
   }
   return pages.flat();
 }
 
-export function usePositions(): Loaded<Vehicle[]> {
+export function usePositions(selection: Selection = {}): Loaded<Vehicle[]> {
   // A large fleet is read less often, to keep the cost for the broker about the same.
-  return usePoll("positions", loadPositions, (all) => 1000 + all.length / 2);
+  return usePoll(
+    JSON.stringify(selection),
+    (read) => loadPositions(read, selection),
+    (all) => 1000 + all.length / 2,
+  );
 }
 
 function namesOf(list: string): string[] {
@@ -68,8 +87,9 @@ function ListOptions() {
   const [where, setWhere] = useParameter("where");
   const [signals, setSignals] = useParameter("signals");
   const [tags, setTags] = useParameter("tags");
-  const { values, bind } = useFields({ where, signals, tags });
+  const { values, bind } = useDraft({ where, signals, tags, name: nameTag.value });
   const apply = () => {
+    nameTag.set(values.name.trim());
     setWhere(values.where.trim());
     setSignals(namesOf(values.signals).join());
     setTags(namesOf(values.tags).join());
@@ -90,13 +110,16 @@ function ListOptions() {
         <Field label="Tag columns">
           <input class="mono" placeholder="depot, model" {...bind("tags")} />
         </Field>
+        <Field label="Name devices by tag">
+          <input class="mono" placeholder="plate" {...bind("name")} />
+        </Field>
         <button>Apply</button>
       </div>
     </Form>
   );
 }
 
-type ListQuery = Record<"search" | "connected" | "sort" | "where" | "signals", string>;
+type ListQuery = Record<"search" | "find" | "connected" | "sort" | "where" | "signals", string>;
 
 /** Skips the empty pages that a condition can cause. */
 async function loadDevices(
@@ -112,16 +135,24 @@ async function loadDevices(
 
 function DeviceList({ query, chosenTags }: { query: ListQuery; chosenTags: string[] }) {
   const signals = namesOf(query.signals);
-  const pager = usePager(JSON.stringify(query));
+  const pager = usePager("devices", JSON.stringify(query));
   const page = usePoll(
     JSON.stringify([query, pager.after]),
     (read) => loadDevices(read, query, pager.after),
     3000,
   );
   const known = new Set(page.data?.devices.flatMap((each) => Object.keys(each.tags ?? {})));
-  const tags = chosenTags.length > 0 ? chosenTags : [...known].sort().slice(0, 1);
+  const naming = useStore(nameTag).toLowerCase();
+  const hasPart = (text = "") => text.toLowerCase().includes(query.find.toLowerCase());
+  const others = [...known].sort().filter((key) => key.toLowerCase() !== naming);
+  // A search shows the tags in which it has found its text.
+  const found = others.filter(
+    (key) => query.find && page.data?.devices.some((each) => hasPart(each.tags?.[key])),
+  );
+  const usual = chosenTags.length > 0 ? chosenTags : others.slice(0, 1);
+  const tags = [...new Set([...usual, ...found.slice(0, 2)])];
   const empty =
-    query.search || query.connected || query.where ? (
+    query.search || query.find || query.connected || query.where ? (
       <Empty title="No device matches">Change the search or the filter.</Empty>
     ) : (
       <Empty title="No devices yet">
@@ -138,7 +169,7 @@ function DeviceList({ query, chosenTags }: { query: ListQuery; chosenTags: strin
               {devices.map((device) => (
                 <tr key={device.id}>
                   <td>
-                    <DeviceLink id={device.id} />
+                    <DeviceLink id={device.id} tags={device.tags} />
                   </td>
                   <td>
                     <PresenceBadge device={device} />
@@ -158,8 +189,9 @@ function DeviceList({ query, chosenTags }: { query: ListQuery; chosenTags: strin
   );
 }
 
-function FleetMap({ search, connected }: { search: string; connected: string }) {
-  const positions = usePositions();
+function FleetMap(props: Selection & { search: string; connected: string }) {
+  const { search, connected, ...selection } = props;
+  const positions = usePositions(selection);
   const vehicles = useMemo(
     () =>
       (positions.data ?? []).filter(
@@ -182,8 +214,8 @@ function FleetMap({ search, connected }: { search: string; connected: string }) 
     <Card title="Last positions" tools={positions.data && legend} flush>
       <When of={positions}>
         {(all) =>
-          all.length > 0 ? (
-            <VehicleMap vehicles={vehicles} subject={`${connected}/${search}`} />
+          all.length > 0 || selection.find || selection.where ? (
+            <VehicleMap vehicles={vehicles} subject={JSON.stringify(props)} />
           ) : (
             <Empty title="No positions yet">
               A device is on the map when its reported state has <code>lat</code> and{" "}
@@ -203,7 +235,9 @@ export function Fleet(): VNode {
   const [where] = useParameter("where");
   const [signals] = useParameter("signals");
   const [tags] = useParameter("tags");
-  const search = useSettled(typed.trim());
+  const text = useSettled(typed.trim());
+  const hasFormat4 = useHasFormat4();
+  const [find, search] = hasFormat4 ? [text, ""] : ["", text];
   // The check can read every device, so it is not a part of the list's polling.
   const checked = useGet<{ warnings?: string[] }>(
     where ? path("devices", { where, check_names: true, limit: 1 }) : null,
@@ -225,7 +259,7 @@ export function Fleet(): VNode {
         <input
           type="search"
           aria-label="Search devices"
-          placeholder="Search devices"
+          placeholder="Part of an id or a tag"
           maxLength={64}
           value={typed}
           onInput={(event) => setSearch(event.currentTarget.value)}
@@ -248,11 +282,16 @@ export function Fleet(): VNode {
           flush
         >
           <DeviceList
-            query={{ search, connected, sort, where, signals }}
+            query={{ search, find, connected, sort, where, signals }}
             chosenTags={namesOf(tags)}
           />
         </Card>
-        <FleetMap search={search} connected={connected} />
+        <FleetMap
+          search={search}
+          find={find}
+          where={hasFormat4 ? where : ""}
+          connected={connected}
+        />
       </div>
     </>
   );

@@ -1,17 +1,19 @@
 // The zones, and a new one from the map or from a GeoJSON file.
 import type { VNode } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect } from "preact/hooks";
 import { call, path } from "../api/client";
 import { createDefinition, listDefinitions } from "../api/definitions";
-import { useAction, useFields, useGet, usePoll } from "../api/hooks";
+import { useAction, useDraft, useGet, usePoll } from "../api/hooks";
 import { may } from "../api/session";
 import type { LonLat, ZoneShape } from "../api/types";
+import { forgetDrafts, useRemembered } from "../drafts";
 import { ringsOf } from "../map/shapes";
 import { ZONES_MAX } from "../map/useZones";
 import { VehicleMap } from "../map/VehicleMap";
 import { href } from "../router";
 import { FileField } from "../ui/FileField";
 import { count, number } from "../ui/format";
+import { FormDialog } from "../ui/FormDialog";
 import { Choice, ConfirmButton, Field, Form } from "../ui/forms";
 import { Card, Empty, Failure, PageHead, Table, When } from "../ui/parts";
 import { usePositions } from "./Fleet";
@@ -47,13 +49,13 @@ function NewZone(props: {
   onClose: () => void;
 }) {
   const { corners, setCorners, onClose } = props;
-  const { values, set, bind } = useFields({ name: "", margin: "", file: "" });
+  const { values, set, bind } = useDraft({ name: "", margin_m: "", file: "" });
   const { run, clear, busy, error } = useAction();
   // An error is about the input as it was.
   useEffect(() => clear(), [clear, corners, values]);
   const save = async () => {
     const geojson = geojsonOf(corners, values.file);
-    await createDefinition("zones", values.name, { geojson, margin_m: Number(values.margin) });
+    await createDefinition("zones", values.name, { geojson, margin_m: Number(values.margin_m) });
     onClose();
   };
   const chooseSource = (source: string) => {
@@ -89,7 +91,8 @@ function NewZone(props: {
         ) : (
           <FileField
             label="GeoJSON file"
-            maxKiB={1024}
+            hint="Or a GBFS or MDS file."
+            maxKiB={8000}
             onRead={({ content }) => set({ file: content })}
           />
         )}
@@ -100,7 +103,7 @@ function NewZone(props: {
           <input required {...bind("name")} />
         </Field>
         <Field label="Margin in metres" hint="Allows for the drift of a position near the edge.">
-          <input type="number" min={0} placeholder="0" {...bind("margin")} />
+          <input type="number" min={0} placeholder="0" {...bind("margin_m")} />
         </Field>
         <Failure error={error} />
         <div class="row">
@@ -116,7 +119,13 @@ function NewZone(props: {
   );
 }
 
-function ZoneTable({ zones, onDeleted }: { zones: Zone[]; onDeleted: () => void }) {
+async function changeMargin(name: string, margin_m: number): Promise<void> {
+  const url = path(["zones", name]);
+  const { geojson } = await call<{ geojson: unknown }>("GET", url);
+  await call("PUT", url, { geojson, margin_m });
+}
+
+function ZoneTable({ zones, onChanged }: { zones: Zone[]; onChanged: () => void }) {
   if (zones.length === 0)
     return (
       <Empty title="No zones yet">Alerts and guards can ask whether a device is in a zone.</Empty>
@@ -132,11 +141,20 @@ function ZoneTable({ zones, onDeleted }: { zones: Zone[]; onDeleted: () => void 
           <td class="number">{number(margin_m)} m</td>
           <td class="number">
             {source === "file" && <small>configuration file</small>}
+            {source === "api" && may("putZone") && (
+              <FormDialog
+                title={`Zone ${name}`}
+                verb="Edit"
+                inputs={[{ key: "margin_m", label: "Margin in metres", type: "number" }]}
+                initial={{ margin_m: String(margin_m) }}
+                save={(values) => changeMargin(name, Number(values.margin_m)).then(onChanged)}
+              />
+            )}{" "}
             {source === "api" && may("deleteZone") && (
               <ConfirmButton
                 title="Delete this zone?"
                 verb="Delete"
-                work={() => call("DELETE", path(["zones", name])).then(onDeleted)}
+                work={() => call("DELETE", path(["zones", name])).then(onChanged)}
               >
                 Conditions can no longer ask for <code>{name}</code>.
               </ConfirmButton>
@@ -155,7 +173,11 @@ export function Zones(): VNode {
     Infinity,
   );
   const positions = usePositions();
-  const [draft, setDraft] = useState<{ corners?: LonLat[] }>();
+  const [draft, changeDraft] = useRemembered<{ corners?: LonLat[] } | undefined>(
+    "shape",
+    undefined,
+  );
+  const setDraft = (next?: { corners?: LonLat[] }) => changeDraft(() => next);
   const corners = draft?.corners;
   const reload = () => {
     list.reload();
@@ -163,6 +185,7 @@ export function Zones(): VNode {
   };
   const close = () => {
     setDraft(undefined);
+    forgetDrafts();
     reload();
   };
   return (
@@ -184,7 +207,7 @@ export function Zones(): VNode {
             />
           )}
           <Card title="Defined zones" flush>
-            <When of={list}>{(zones) => <ZoneTable zones={zones} onDeleted={reload} />}</When>
+            <When of={list}>{(zones) => <ZoneTable zones={zones} onChanged={reload} />}</When>
           </Card>
         </div>
         <Card title="Map" flush>

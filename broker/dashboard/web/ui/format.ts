@@ -66,6 +66,11 @@ export function payloadText(message: Payload): string {
   return message.payload ?? `base64: ${message.payload_base64 ?? ""}`;
 }
 
+export function shorten(text: string, characters = 400): string {
+  const rest = text.length - characters;
+  return rest > 0 ? `${text.slice(0, characters)}… (${number(rest)} more characters)` : text;
+}
+
 /** Lists the values of nested objects, with names such as position.lat. */
 export function leaves(value: Json, prefix = ""): [string, Json][] {
   if (typeof value !== "object" || value === null || Array.isArray(value)) return [[prefix, value]];
@@ -83,13 +88,25 @@ export function day(at: number): string {
   return new Date(at).toLocaleDateString("en-GB", { day: "numeric", month: "short" });
 }
 
-/** The time of day, with the date unless it is today. */
-export function moment(at: number): string {
-  const isToday = new Date(at).toDateString() === new Date().toDateString();
-  return isToday ? clock(at) : `${day(at)}, ${clock(at)}`;
+/** The value of a datetime-local input. */
+export function localTime(at: number): string {
+  return new Date(at - 60_000 * new Date(at).getTimezoneOffset()).toISOString().slice(0, 19);
 }
 
-export function distance(metres: number): string {
+const zoneNames = new Intl.DateTimeFormat("en-GB", { timeZoneName: "short" });
+
+/** The name of the browser's time zone at that time, such as CET or GMT+9. */
+export function zoneAt(at: number): string {
+  return zoneNames.formatToParts(at).find(({ type }) => type === "timeZoneName")?.value ?? "";
+}
+
+/** The one format of a point in time: 2026-11-22 18:00:05 GMT+9. */
+export function moment(at: number): string {
+  return at < 2.5e14 ? `${localTime(at).replace("T", " ")} ${zoneAt(at)}` : String(at);
+}
+
+export function distance(metres: number | null): string {
+  if (metres === null) return "–";
   return metres < 1000 ? `${Math.round(metres)} m` : `${number(metres / 1000)} km`;
 }
 

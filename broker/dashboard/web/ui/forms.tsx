@@ -2,6 +2,7 @@
 import type { ComponentChildren, VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useAction } from "../api/hooks";
+import { useRemembered } from "../drafts";
 import { Failure } from "./parts";
 
 type Children = { children?: ComponentChildren };
@@ -115,16 +116,19 @@ export function ConfirmButton(props: Confirmation): VNode {
 }
 
 /** Walks through pages that the server chains with `next`. A new `key` returns to the first. */
-export function usePager(key: string): {
+export function usePager(
+  list: string,
+  key = "",
+): {
   after: string | undefined;
   controls: (next: string | null | undefined) => VNode | null;
 } {
-  const [state, setState] = useState({ key, trail: [] as string[] });
+  const [state, setState] = useRemembered(list, { key, trail: [] as string[] });
   const trail = state.key === key ? state.trail : [];
   const controls = (next: string | null | undefined) => {
     if (!next && trail.length === 0) return null;
-    const back = () => setState({ key, trail: trail.slice(0, -1) });
-    const on = () => next && setState({ key, trail: [...trail, next] });
+    const back = () => setState(() => ({ key, trail: trail.slice(0, -1) }));
+    const on = () => next && setState(() => ({ key, trail: [...trail, next] }));
     return (
       <div class="pager row end">
         <span class="muted">Page {trail.length + 1}</span>

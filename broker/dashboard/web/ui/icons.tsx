@@ -8,6 +8,7 @@ const PATHS = {
   pipeline: "M3 9h6v6H3zM15 3h6v6h-6zM15 15h6v6h-6zM9 12h3M15 6h-3v12h3",
   topics: "M9 4 7 20M17 4l-2 16M4 9h17M3 15h17",
   cluster: "M4 4h16v6H4zM4 14h16v6H4zM8 7h.01M8 17h.01",
+  access: "M5 11h14v9H5zM8 11V8a4 4 0 0 1 8 0v3",
   theme: "M20 14.5A8.5 8.5 0 0 1 9.5 4 8.5 8.5 0 1 0 20 14.5z",
   logout: "M10 4H5v16h5M15 8l4 4-4 4M19 12H9",
   check: "m5 12 5 5 9-10",

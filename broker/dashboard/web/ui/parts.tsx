@@ -3,9 +3,10 @@ import { createContext, type ComponentChildren, type VNode } from "preact";
 import { useContext, useEffect, useId } from "preact/hooks";
 import { isOutage } from "../api/client";
 import type { Loaded } from "../api/hooks";
-import type { Device } from "../api/types";
+import type { Device, Tags } from "../api/types";
 import { href } from "../router";
-import { ago, count, number, sentence, words } from "./format";
+import { ago, count, moment, number, sentence, words } from "./format";
+import { useDeviceName } from "./names";
 
 export type Tone = "good" | "bad" | "warn" | "busy" | "plain";
 type Children = { children?: ComponentChildren };
@@ -154,21 +155,28 @@ export function When<T>(props: { of: Loaded<T>; children: (data: T) => Component
 
 export function Time({ at }: { at: number | null }): VNode {
   if (!at) return <span class="muted">never</span>;
-  return <time title={new Date(at).toLocaleString()}>{ago(at)}</time>;
+  return <time title={moment(at)}>{ago(at)}</time>;
 }
 
-export function DeviceLink({ id }: { id: string }): VNode {
+export function DeviceLink({ id, tags }: { id: string; tags?: Tags }): VNode {
   return (
     <a class="name" href={href("fleet", id)} title={id}>
-      {id}
+      {useDeviceName(id, tags)}
     </a>
   );
 }
 
-/** A heading that ends with ">" is that of a column of numbers. */
-export function Table({ columns, children }: Children & { columns: string[] }): VNode {
+/**
+ * A heading that ends with ">" is that of a column of numbers. With `wraps`, a row takes several
+ * lines on a phone.
+ */
+export function Table({
+  columns,
+  wraps,
+  children,
+}: Children & { columns: string[]; wraps?: boolean }): VNode {
   return (
-    <div class="scroll" tabIndex={0}>
+    <div class={wraps ? "scroll wraps" : "scroll"} tabIndex={0}>
       <table>
         <thead>
           <tr>

@@ -2,9 +2,15 @@
 import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
 import { call, path } from "../../api/client";
-import { createDefinition, listDefinitions, type Definition } from "../../api/definitions";
-import { useAction, useFields, usePoll } from "../../api/hooks";
+import {
+  createDefinition,
+  listDefinitions,
+  withOptions,
+  type Definition,
+} from "../../api/definitions";
+import { useAction, useDraft, usePoll } from "../../api/hooks";
 import { may } from "../../api/session";
+import { forgetDrafts } from "../../drafts";
 import { href, navigate } from "../../router";
 import { linesOf } from "../../ui/format";
 import { ConfirmButton, Field, Form } from "../../ui/forms";
@@ -14,18 +20,19 @@ import { ALERT, type Kind } from "./kinds";
 import { OpenAlerts } from "./OpenAlerts";
 
 function Editor({ kind, original }: { kind: Kind; original?: Definition }) {
-  const { values, bind } = useFields<Record<string, string>>({
+  const { values, bind } = useDraft<Record<string, string>>({
     name: original?.name ?? "",
     ...Object.fromEntries(kind.options.map(({ key }) => [key, linesOf(original?.[key])])),
   });
   const { name = "", ...options } = values;
-  const definition = Object.fromEntries(Object.entries(options).filter(([, text]) => text.trim()));
+  const definition = withOptions(original, options);
   const { run, clear, busy, error } = useAction();
   // An error is about the input as it was.
   useEffect(() => clear(), [clear, values]);
   const save = async () => {
     if (original) await call("PUT", path([kind.collection, name]), definition);
     else await createDefinition(kind.collection, name, definition);
+    forgetDrafts();
     navigate("alerts");
   };
   const isInFile = original?.source === "file";

@@ -1,24 +1,61 @@
 import type { ComponentChildren, VNode } from "preact";
 import { call, path } from "../../api/client";
-import { useAction, useGet } from "../../api/hooks";
+import { useHasFormat4 } from "../../api/format";
+import { useAction, useGet, usePoll } from "../../api/hooks";
 import { may } from "../../api/session";
-import type { OpenAlert } from "../../api/types";
-import { readings } from "../../ui/format";
+import type { ClusterAnswer, OpenAlert } from "../../api/types";
+import { Store, useStore } from "../../store";
+import { number, readings } from "../../ui/format";
 import { usePager } from "../../ui/forms";
-import { Card, DeviceLink, Empty, Failure, Table, Time, When } from "../../ui/parts";
+import { Card, Count, DeviceLink, Empty, Failure, Table, Time, When } from "../../ui/parts";
 
-type Page = { alerts: OpenAlert[]; next: string | null };
+type Page = ClusterAnswer & {
+  alerts: OpenAlert[];
+  next: string | null;
+  total?: number;
+  unacknowledged?: number;
+};
+
+const acknowledgements = new Store(0);
+
+/** The number of open alerts that nobody has acknowledged. An outage is left to the page's banner. */
+export function NewAlertCount(): VNode | null {
+  const url = path("open-alerts", { sort: "inbox", limit: 1 });
+  const key = String(useStore(acknowledgements));
+  const { data } = usePoll(
+    useHasFormat4() ? key : null,
+    () => call<Page>("GET", url).catch(() => null),
+    5000,
+  );
+  if (data === undefined) return null;
+  const isPartial = !data || Boolean(data.missing_lanes);
+  const count = data?.unacknowledged ?? 0;
+  if (count === 0 && !isPartial) return null;
+  return (
+    <span class="badge bad count" title="Open alerts that nobody has acknowledged">
+      {count === 0 ? "?" : (isPartial ? "≥ " : "") + number(count)}
+    </span>
+  );
+}
 
 /** With `device`, it shows only that device's alerts, and nothing if there are none. */
 export function OpenAlerts(props: {
   limit: number;
   device?: string;
   alert?: string;
+  acknowledged?: string;
   tools?: ComponentChildren;
 }): VNode | null {
   const { tools, ...query } = props;
-  const pager = usePager("");
-  const page = useGet<Page>(path("open-alerts", { ...query, after: pager.after }), 3000);
+  const hasFormat4 = useHasFormat4();
+  const sort = hasFormat4 ? "inbox" : "";
+  const pager = usePager("open-alerts", JSON.stringify([query, sort]));
+  const list = path("open-alerts", { ...query, sort, after: pager.after });
+  const page = useGet<Page>(hasFormat4 === undefined ? null : list, 3000);
+  const onAcknowledged = () => {
+    page.reload();
+    acknowledgements.set(acknowledgements.value + 1);
+  };
   const action = useAction();
   const hasNone = !page.data?.alerts.length && !page.gap && !page.error;
   if (query.device && !pager.after && hasNone) return null;
@@ -36,7 +73,7 @@ export function OpenAlerts(props: {
       <button
         type="button"
         disabled={action.busy}
-        onClick={() => action.run(() => call("POST", url).then(page.reload))}
+        onClick={() => action.run(() => call("POST", url).then(onAcknowledged))}
       >
         Acknowledge
       </button>
@@ -46,12 +83,16 @@ export function OpenAlerts(props: {
     <Card title="Open alerts" tools={tools} flush>
       <Failure error={action.error} />
       <When of={page}>
-        {({ alerts, next }) => (
+        {({ alerts, next, total }) => (
           <>
             {alerts.length === 0 ? (
-              <Empty brief title="No alert is open." />
+              <Empty
+                brief
+                title={query.acknowledged ? "No open alert matches." : "No alert is open."}
+              />
             ) : (
               <Table
+                wraps
                 columns={[
                   "Alert",
                   ...(query.device ? [] : ["Device"]),
@@ -80,6 +121,11 @@ export function OpenAlerts(props: {
                   </tr>
                 ))}
               </Table>
+            )}
+            {total !== undefined && total > alerts.length && (
+              <p class="pager muted">
+                <Count of={total} /> in all. The newest that nobody has acknowledged come first.
+              </p>
             )}
             {pager.controls(next)}
           </>

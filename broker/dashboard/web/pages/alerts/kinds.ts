@@ -47,6 +47,13 @@ export const ALERT: Kind = {
       hint: "Raises the alert when a device has not reported for this long.",
       example: "10m",
     },
+    { key: "signal", label: "Signal", hint: "With Silent: the one field whose reports count." },
+    { key: "tags", label: "Tags", hint: "The keys of the tags that each event carries." },
+    {
+      key: "each_feature",
+      label: "Each feature",
+      hint: "With in_zone(): true raises the alert anew in each named feature.",
+    },
     MATCH,
   ],
 };
@@ -67,6 +74,21 @@ export const TRIP: Kind = {
       label: "For",
       hint: "How long End must last, so that a red light ends no trip.",
       example: "5m",
+    },
+    {
+      key: "silent",
+      label: "Silent",
+      hint: "Ends a trip after this long without reports or without a fix. Empty means 15m.",
+    },
+    {
+      key: "odometer",
+      label: "Odometer",
+      hint: "In metres. Empty measures the distance between positions.",
+    },
+    {
+      key: "tags",
+      label: "Tags",
+      hint: "The keys of the tags that each trip carries. A change of one ends the trip.",
     },
     {
       key: "speed",

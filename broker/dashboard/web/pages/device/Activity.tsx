@@ -1,17 +1,26 @@
 // A device's trips and alert events in a time range, newest first.
 import type { VNode } from "preact";
 import type { AlertEvent, Trip } from "../../api/types";
-import { distance, duration, moment, number } from "../../ui/format";
+import { count, distance, duration, moment, number, readings, words } from "../../ui/format";
 import { Card, Empty, Note, Table, When } from "../../ui/parts";
 import { EventTable } from "../alerts/EventTable";
 import { useRanged, type Range } from "./range";
 
-type Page = { next: string | null };
+type Page = { next: string | null; left_out?: { samples: number; from: number; to: number } };
 
 function Incomplete({ page }: { page?: Page }) {
-  return page?.next ? (
-    <Note tone="warn">The newest are missing. Choose a shorter range.</Note>
-  ) : null;
+  const { next, left_out } = page ?? {};
+  return (
+    <>
+      {next && <Note tone="warn">The newest are missing. Choose a shorter range.</Note>}
+      {left_out && (
+        <Note tone="warn">
+          Left out, as too late or repeated: {count(left_out.samples, "sample")} from{" "}
+          {moment(left_out.from)} to {moment(left_out.to)}.
+        </Note>
+      )}
+    </>
+  );
 }
 
 /** `chosen` is the range of the trip that the map and the charts show, or empty. */
@@ -40,6 +49,15 @@ export function Trips(props: {
         </td>
         <td>
           <span class="name">{trip.trip}</span>
+          <p class="detail">
+            {[
+              trip.reason !== "stopped" && words(trip.reason ?? ""),
+              trip.late && "late",
+              trip.tags && readings(trip.tags),
+            ]
+              .filter(Boolean)
+              .join("; ")}
+          </p>
         </td>
         <td class="number">{duration((trip.ended_at - trip.started_at) / 1000)}</td>
         <td class="number">{distance(trip.distance_m)}</td>

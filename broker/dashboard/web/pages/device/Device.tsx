@@ -4,65 +4,32 @@ import { getOrNull, path } from "../../api/client";
 import { usePoll } from "../../api/hooks";
 import { may } from "../../api/session";
 import type { Device, DeviceState } from "../../api/types";
-import { href, useParameter } from "../../router";
-import { leaves, moment, valueText, words } from "../../ui/format";
+import { lastAddress, useParameter } from "../../router";
+import { moment, words } from "../../ui/format";
+import { useDeviceName } from "../../ui/names";
 import {
-  Badge,
-  Card,
+  DeviceLink,
   Empty,
   Facts,
   Note,
   PageHead,
   PresenceBadge,
-  Table,
   Time,
   When,
 } from "../../ui/parts";
 import { OpenAlerts } from "../alerts/OpenAlerts";
 import { Events, Trips } from "./Activity";
-import { DeviceCommands } from "./DeviceCommands";
 import { Delivery } from "./Delivery";
+import { DeviceCommands } from "./DeviceCommands";
 import { DeviceTags } from "./DeviceTags";
 import { Erase } from "./Erase";
 import { Location } from "./Location";
+import { OpenTrips } from "./OpenTrips";
 import { Presence } from "./Presence";
 import { DEFAULT_RANGE, RangePicker, timesOf } from "./range";
 import { Signals } from "./Signals";
-
-function StateTable({ state }: { state: DeviceState }) {
-  const reported = new Map(leaves(state.reported));
-  const desired = new Map(leaves(state.desired));
-  const pending = new Map(leaves(state.delta));
-  const times = new Map(leaves(state.metadata.reported));
-  const names = [...new Set([...reported.keys(), ...desired.keys()])].sort();
-  if (names.length === 0) {
-    return (
-      <Empty title="Nothing reported">
-        A rule with <code>to $state</code> merges the device's telemetry into its state.
-      </Empty>
-    );
-  }
-  const hasDesired = desired.size > 0;
-  return (
-    <Table columns={["Field", "Reported", ...(hasDesired ? ["Desired"] : []), "Updated"]}>
-      {names.map((name) => (
-        <tr key={name}>
-          <td class="text">{name}</td>
-          <td class="text mono">{valueText(reported.get(name) ?? "")}</td>
-          {hasDesired && (
-            <td class="text mono">
-              {valueText(desired.get(name) ?? "")}{" "}
-              {pending.has(name) && <Badge state="pending" tone="warn" />}
-            </td>
-          )}
-          <td class="muted">
-            <Time at={Number(times.get(name))} />
-          </td>
-        </tr>
-      ))}
-    </Table>
-  );
-}
+import { State } from "./State";
+import { LastRefusal, NearDevices } from "./Trouble";
 
 async function load(id: string): Promise<{ device: Device; state: DeviceState } | null> {
   const [device, state] = await Promise.all([
@@ -79,6 +46,7 @@ function Details({ device, state }: { device: Device; state: DeviceState }) {
     setTrip("");
     setRange(chosen);
   };
+  const name = useDeviceName(device.id, device.tags);
   const reason = device.disconnect_reason;
   const isLorawan = device.protocol === "lorawan";
   const mqtt = isLorawan ? null : device.protocol;
@@ -87,9 +55,11 @@ function Details({ device, state }: { device: Device; state: DeviceState }) {
       <div class="card body">
         <Facts
           rows={[
+            ["Id", name === device.id ? null : <bdi>{device.id}</bdi>],
             ["Connected", isLorawan ? null : <Time at={device.connected_at} />],
             ["Last seen", device.connected ? "now" : <Time at={device.last_seen} />],
             ["Disconnected by", reason && words(reason)],
+            ["Gateway", device.gateway && <DeviceLink id={device.gateway} />],
             ["Address", device.address],
             ["MQTT", mqtt],
             ["User", mqtt && (device.identity ?? "anonymous")],
@@ -98,6 +68,7 @@ function Details({ device, state }: { device: Device; state: DeviceState }) {
         />
       </div>
       <OpenAlerts limit={10} device={device.id} />
+      <OpenTrips id={device.id} />
       <div class="row">
         <RangePicker range={range} set={chooseRange} />
         {trip && (
@@ -122,9 +93,7 @@ function Details({ device, state }: { device: Device; state: DeviceState }) {
       </div>
       <Signals id={device.id} range={trip || range} state={state} />
       <div class="columns">
-        <Card title="State" flush>
-          <StateTable state={state} />
-        </Card>
+        <State id={device.id} state={state} />
         <div class="stack">
           <DeviceTags id={device.id} />
           <Delivery id={device.id} />
@@ -140,22 +109,27 @@ export function DevicePage({ id }: { id: string }): VNode {
   // Each erasure starts the cards over, so that none keeps erased values.
   const [erasures, setErasures] = useState(0);
   const device = loaded.data?.device;
+  const name = useDeviceName(id, device?.tags ?? {});
   return (
     <>
       <PageHead
-        title={id}
-        parent={["Fleet", href("fleet")]}
+        title={name}
+        parent={["Fleet", lastAddress("fleet")]}
         badge={device && <PresenceBadge device={device} />}
       >
         {may("eraseDevice") && <Erase id={id} onRangeErased={() => setErasures(erasures + 1)} />}
       </PageHead>
       {erasures > 0 && <Note tone="good">The records of that time range are erased.</Note>}
+      <LastRefusal id={id} device={device} />
       <When of={loaded}>
         {(data) =>
           data ? (
             <Details key={erasures} {...data} />
           ) : (
-            <Empty title="Unknown device">It has never connected, or has been forgotten.</Empty>
+            <>
+              <Empty title="Unknown device">It has never connected, or has been forgotten.</Empty>
+              <NearDevices id={id} />
+            </>
           )
         }
       </When>

@@ -5,7 +5,7 @@ import { FINAL_STATES, newId } from "../../api/commands";
 import { useAction, usePoll } from "../../api/hooks";
 import { may, session } from "../../api/session";
 import type { Command } from "../../api/types";
-import { duration, exactDuration, number, valueText } from "../../ui/format";
+import { duration, exactDuration, number, sentence, valueText } from "../../ui/format";
 import { Form } from "../../ui/forms";
 import { Badge, Card, Empty, Failure, Time, toneOf, When } from "../../ui/parts";
 import { CommandFields, GuardText, useCommandDraft } from "../CommandFields";
@@ -33,6 +33,14 @@ function termsOf({ sender, group, created_at, expires_at }: Command): string {
   return [sender && `Sent by ${sender}`, group && `Group ${group}`, `Expiry ${expiry}`]
     .filter(Boolean)
     .join(" · ");
+}
+
+/** A list of commands lacks the reason. A failure to load it is left to that list to report. */
+function QueuedReason({ command }: { command: Command }) {
+  const url = path(["devices", command.device, "commands", command.id]);
+  const reason = usePoll(url, () => get<Command>(url).catch(() => null), 10_000).data
+    ?.queued_reason;
+  return <p class="detail">Stored. {reason && sentence(reason)}</p>;
 }
 
 function Timeline({ command, cancel }: { command: Command; cancel: () => void }) {
@@ -78,12 +86,7 @@ function Timeline({ command, cancel }: { command: Command; cancel: () => void })
           Result <code>{valueText(command.result)}</code>
         </p>
       )}
-      {command.state === "queued" && (
-        <p class="detail">
-          Stored. It is sent when the device is online and subscribed with QoS 1
-          {command.guard?.wait ? ", and the guard holds." : "."}
-        </p>
-      )}
+      {command.state === "queued" && <QueuedReason command={command} />}
     </li>
   );
 }

@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { call, path } from "../../api/client";
-import { useAction, useFields, useGet } from "../../api/hooks";
+import { useAction, useDraft, useGet } from "../../api/hooks";
 import { may } from "../../api/session";
 import type { Tags } from "../../api/types";
 import { Field, Form } from "../../ui/forms";
@@ -9,7 +9,7 @@ import { Card, Empty, Failure, Table, When } from "../../ui/parts";
 export function DeviceTags({ id }: { id: string }): VNode {
   const url = path(["devices", id, "tags"]);
   const loaded = useGet<{ tags: Tags }>(url, 5000);
-  const { values, set, bind } = useFields({ key: "", value: "" });
+  const { values, set, bind } = useDraft({ key: "", value: "" });
   const { run, busy, error } = useAction();
   const mayEdit = may("updateTags");
   // A patch of one key leaves alone what others have changed meanwhile.

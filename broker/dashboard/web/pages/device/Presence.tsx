@@ -2,7 +2,7 @@ import type { VNode } from "preact";
 import { call, get, path } from "../../api/client";
 import { usePoll } from "../../api/hooks";
 import type { RecordPage, Stream } from "../../api/types";
-import { words } from "../../ui/format";
+import { moment, words } from "../../ui/format";
 import { Badge, Card, Empty, Table, When } from "../../ui/parts";
 
 const SHOWN_MAX = 20;
@@ -58,7 +58,7 @@ export function Presence({ id }: { id: string }): VNode {
             <Table columns={["Time", "Event", "Detail"]}>
               {events.toReversed().map(({ event, at, address, reason }, index) => (
                 <tr key={index}>
-                  <td>{new Date(at).toLocaleString("en-GB")}</td>
+                  <td>{moment(at)}</td>
                   <td>
                     <Badge state={event} />
                   </td>

@@ -15,7 +15,8 @@ const SHOWN_MAX = 16;
 const SHOWN_AT_FIRST = 6;
 const FIELDS_MAX = 100;
 // These are numbers, but their charts say nothing.
-const NOT_A_SIGNAL = /(^|[._])(at|ts|time|timestamp|seq|id|lat|latitude|lon|lng|long|longitude)$/i;
+const NOT_A_SIGNAL =
+  /(^|[._])(at|ts|time|timestamp|seq|id|imei|iccid|imsi|vin|year|lat|latitude|lon|lng|long|longitude)$/i;
 
 type Point = [at: number, value: number];
 type Points = Map<string, Point[]>;

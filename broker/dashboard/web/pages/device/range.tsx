@@ -2,6 +2,7 @@
 import type { VNode } from "preact";
 import { get, path } from "../../api/client";
 import { useAction, useFields, usePoll, type Loaded } from "../../api/hooks";
+import { localTime, zoneAt } from "../../ui/format";
 import { Choice, Field, Form } from "../../ui/forms";
 import { Failure } from "../../ui/parts";
 
@@ -39,11 +40,6 @@ export function useRanged<T>(
   );
 }
 
-/** The value of a datetime-local input. */
-export function localTime(at: number): string {
-  return new Date(at - 60_000 * new Date(at).getTimezoneOffset()).toISOString().slice(0, 19);
-}
-
 export function parseTimes(fields: { from: string; to: string }): { from: number; to: number } {
   const [from, to] = [Date.parse(fields.from), Date.parse(fields.to)];
   if (!(from >= 0 && from < to)) throw new Error("Enter two times, with From before To.");
@@ -66,6 +62,7 @@ function CustomRange({ from, to, set }: { from: number; to: number; set: (range:
         <Field label="To">
           <input type="datetime-local" step={1} required {...bind("to")} />
         </Field>
+        <small>{zoneAt(from)}</small>
         <button>Apply</button>
       </div>
       <Failure error={error} />

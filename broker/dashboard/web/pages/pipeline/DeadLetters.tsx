@@ -4,12 +4,10 @@ import { call, getOrNull, path, requireComplete } from "../../api/client";
 import { usePoll } from "../../api/hooks";
 import { may } from "../../api/session";
 import type { RecordPage } from "../../api/types";
-import { useParameter } from "../../router";
-import { number, payloadText, words } from "../../ui/format";
+import { href, useParameter } from "../../router";
+import { number, payloadText, shorten, words } from "../../ui/format";
 import { Choice, ConfirmButton, usePager } from "../../ui/forms";
 import { Badge, Card, Empty, Note, Table, Time, When } from "../../ui/parts";
-
-const PAYLOAD_CHARACTERS = 400;
 
 interface Redriven {
   taken: number;
@@ -34,17 +32,10 @@ async function redrive(report: (text: string) => void): Promise<void> {
   } while (requireComplete(batch).more);
 }
 
-function shorten(text: string): string {
-  const rest = text.length - PAYLOAD_CHARACTERS;
-  return rest > 0
-    ? `${text.slice(0, PAYLOAD_CHARACTERS)}… (${number(rest)} more characters)`
-    : text;
-}
-
 export function DeadLetters({ total }: { total: number }): VNode {
   const [hours, setHours] = useParameter("hours");
   const [outcome, setOutcome] = useState("");
-  const pager = usePager(hours);
+  const pager = usePager("letters", hours);
   const page = usePoll(`${hours}/${pager.after}`, (read) => {
     const start =
       Number(hours) > 0 ? Math.floor(Date.now() - Number(hours) * 3_600_000) : "earliest";
@@ -59,6 +50,7 @@ export function DeadLetters({ total }: { total: number }): VNode {
   const tools = total > 0 && (
     <>
       <Choice label="Time range" options={ranges} value={hours} set={setHours} />
+      <a href={href("streams", "dead-letter")}>Filter by key and time</a>
       {may("redrive") && (
         <ConfirmButton
           title="Redrive the dead letters?"

@@ -54,6 +54,9 @@ export function Pipeline(): VNode {
   return (
     <>
       <PageHead title="Pipeline">
+        <a class="button" href={href("streams")}>
+          Read a stream
+        </a>
         {may("putSink") && (
           <a class="button" href={href("sinks")}>
             New sink

@@ -2,9 +2,10 @@
 import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
 import { call, path } from "../../api/client";
-import { useAction, useFields } from "../../api/hooks";
+import { useAction, useDraft } from "../../api/hooks";
 import { may } from "../../api/session";
 import type { JsonObject, Rule, Stream } from "../../api/types";
+import { forgetDrafts } from "../../drafts";
 import { navigate } from "../../router";
 import { FileField } from "../../ui/FileField";
 import { linesOf } from "../../ui/format";
@@ -60,6 +61,13 @@ const OPTIONS: Option[] = [
     repeats: true,
   },
   { key: "split", label: "Split", hint: "An array whose elements become records." },
+  {
+    key: "each_key",
+    label: "Key, for each element",
+    hint: "For a message that holds many devices.",
+    example: "${id}",
+    applies: splits,
+  },
   { key: "each_where", label: "Where, for each element", applies: splits },
   {
     key: "each_select",
@@ -67,6 +75,19 @@ const OPTIONS: Option[] = [
     example: "value as ${name}",
     repeats: true,
     applies: splits,
+  },
+  {
+    key: "pace",
+    label: "Pace",
+    hint: "The interval at which the elements appear in the stream.",
+    example: "1s",
+    applies: splits,
+  },
+  {
+    key: "transient",
+    label: "Transient",
+    hint: "Fields that are true of one message only, such as an alarm.",
+    applies: isState,
   },
   { key: "time", label: "Time", hint: "Empty means the time of arrival.", applies: isState },
   {
@@ -141,11 +162,12 @@ async function save(name: string, definition: JsonObject, isNew: boolean): Promi
     await call("PUT", path(["streams", target]), {});
   }
   await call("PUT", path(["rules", name]), definition);
+  forgetDrafts();
   navigate("pipeline");
 }
 
 export function RuleEditor({ name, original }: { name?: string; original: JsonObject }): VNode {
-  const rule = useFields<Values>({
+  const rule = useDraft<Values>({
     name: name ?? "",
     ...Object.fromEntries(OPTIONS.map(({ key }) => [key, linesOf(original[key])])),
   });
@@ -171,6 +193,7 @@ export function RuleEditor({ name, original }: { name?: string; original: JsonOb
               return (
                 <Field key={key} label={label}>
                   <select
+                    name={key}
                     disabled={isReadOnly}
                     value={value === choices[0] ? "" : value}
                     onInput={onInput}

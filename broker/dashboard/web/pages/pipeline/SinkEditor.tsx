@@ -2,8 +2,9 @@
 import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
 import { call, path } from "../../api/client";
-import { useAction, useFields } from "../../api/hooks";
+import { useAction, useDraft } from "../../api/hooks";
 import type { Connector, JsonObject, SinkOption, SinkOptions } from "../../api/types";
+import { forgetDrafts } from "../../drafts";
 import { navigate } from "../../router";
 import { linesOf } from "../../ui/format";
 import { Field, Form } from "../../ui/forms";
@@ -27,6 +28,7 @@ async function save(name: string, definition: JsonObject, isNew: boolean): Promi
     throw new Error(`A sink named ${name} exists. Choose another name.`);
   }
   await call("PUT", path(["sinks", name]), definition);
+  forgetDrafts();
   navigate("pipeline");
 }
 
@@ -89,7 +91,7 @@ function PermittedHosts({ hosts }: Pick<SinkOptions, "hosts">) {
 
 export function SinkEditor(props: SinkOptions & { name?: string; original: JsonObject }): VNode {
   const { name, original, kinds } = props;
-  const { values, set, bind } = useFields<Values>({
+  const { values, set, bind } = useDraft<Values>({
     name: "",
     kind: "http",
     ...Object.fromEntries(Object.entries(original).map(([key, value]) => [key, linesOf(value)])),
@@ -116,7 +118,11 @@ export function SinkEditor(props: SinkOptions & { name?: string; original: JsonO
             </Field>
           )}
           <Field label="Kind">
-            <select value={values.kind} onInput={(event) => changeKind(event.currentTarget.value)}>
+            <select
+              name="kind"
+              value={values.kind}
+              onInput={(event) => changeKind(event.currentTarget.value)}
+            >
               {kinds.map(({ kind }) => (
                 <option key={kind}>{kind}</option>
               ))}

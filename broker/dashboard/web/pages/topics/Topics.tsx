@@ -1,11 +1,11 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { call, path } from "../../api/client";
-import { useAction, useFields, useLaneCheck } from "../../api/hooks";
+import { useAction, useDraft, useFields, useLaneCheck } from "../../api/hooks";
 import { may } from "../../api/session";
 import { useParameter } from "../../router";
 import { csv, download } from "../../ui/download";
-import { bytes, clock, count, number, payloadText } from "../../ui/format";
+import { bytes, moment, count, number, payloadText } from "../../ui/format";
 import { Check, Field, Form } from "../../ui/forms";
 import { Badge, Card, Empty, Facts, Failure, Note, PageHead, When } from "../../ui/parts";
 import { Branches } from "./Branches";
@@ -59,7 +59,7 @@ function LastMessage({ message }: { message?: Message }) {
       <code>{message.topic}</code>
       <Facts
         rows={[
-          ["Received", clock(message.at)],
+          ["Received", moment(message.at)],
           ["Size", bytes(message.payload_bytes)],
           ["Retained", message.retain ? "yes" : "no"],
         ]}
@@ -71,7 +71,7 @@ function LastMessage({ message }: { message?: Message }) {
 }
 
 function Publish() {
-  const { values, bind } = useFields({ topic: "", payload: "", qos: "1" });
+  const { values, bind } = useDraft({ topic: "", payload: "", qos: "1" });
   const [retain, setRetain] = useState(false);
   const [published, setPublished] = useState(0);
   const action = useAction();
@@ -103,7 +103,7 @@ function Publish() {
           </button>
         </div>
         <Failure error={action.error} />
-        {published > 0 && <Note tone="good">Published at {clock(published)}.</Note>}
+        {published > 0 && <Note tone="good">Published at {moment(published)}.</Note>}
       </Form>
     </Card>
   );

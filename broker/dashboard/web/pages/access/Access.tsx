@@ -1,0 +1,85 @@
+// API tokens, MQTT users and ACL entries.
+import type { VNode } from "preact";
+import { call, getOrNull, path } from "../../api/client";
+import { withOptions } from "../../api/definitions";
+import { may } from "../../api/session";
+import type { JsonObject } from "../../api/types";
+import { href } from "../../router";
+import { linesOf } from "../../ui/format";
+import { FormDialog, type Input, type Values } from "../../ui/FormDialog";
+import { Empty, PageHead } from "../../ui/parts";
+import { Collection } from "./Collection";
+import { Tokens } from "./Tokens";
+
+type Entry = JsonObject & { name: string };
+
+const NAME: Input = { key: "name", label: "Name", isRequired: true };
+const USER: Input[] = [
+  { key: "password", label: "Password", type: "password" },
+  { key: "password_hash", label: "Or its hash", hint: "As in a password file." },
+];
+const ACL: Input[] = [
+  {
+    key: "topic",
+    label: "Topic filter",
+    hint: "%c is the client id, and %u the user.",
+    isRequired: true,
+  },
+  { key: "access", label: "Access", choices: ["read", "write", "readwrite", "deny"] },
+  { key: "user", label: "User", hint: "Empty means every user." },
+];
+
+async function save(collection: string, { name = "", ...options }: Values, entry?: Entry) {
+  const url = path([collection, entry?.name ?? name]);
+  if (!entry && (await getOrNull(url)))
+    throw new Error(`The name ${name} is in use. Choose another name.`);
+  await call("PUT", url, withOptions(entry, options));
+}
+
+function editorOf(collection: string, noun: string, inputs: Input[]) {
+  return (onSaved: () => void, entry?: Entry) => (
+    <FormDialog
+      title={entry?.name ?? `New ${noun}`}
+      verb={entry ? "Edit" : `New ${noun}`}
+      inputs={entry ? inputs : [NAME, ...inputs]}
+      initial={Object.fromEntries(inputs.map(({ key }) => [key, linesOf(entry?.[key])]))}
+      save={(values) => save(collection, values, entry).then(onSaved)}
+    />
+  );
+}
+
+export function Access(): VNode {
+  if (!may("listTokens")) return <Empty title="This page needs the role admin" />;
+  return (
+    <>
+      <PageHead title="Access">
+        <a class="button" href={href("streams", "audit")}>
+          Audit
+        </a>
+      </PageHead>
+      <Tokens />
+      <Collection<Entry>
+        title="MQTT users"
+        name="users"
+        empty="No user was defined here. Those of a password file are not listed."
+        columns={[]}
+        cells={() => []}
+        editor={editorOf("users", "user", USER)}
+        removal={{ verb: "Delete", effect: "The clients of this user are disconnected." }}
+      />
+      <Collection<Entry>
+        title="ACL entries"
+        name="acl"
+        empty="No entry was defined here. Those of an ACL file are not listed."
+        columns={["User", "Access", "Topic filter"]}
+        cells={({ user, access, topic }) => [
+          linesOf(user) || "every user",
+          linesOf(access),
+          linesOf(topic),
+        ]}
+        editor={editorOf("acl", "entry", ACL)}
+        removal={{ verb: "Delete", effect: "The change applies to connected clients too." }}
+      />
+    </>
+  );
+}

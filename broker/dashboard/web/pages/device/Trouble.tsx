@@ -1,0 +1,61 @@
+// Why a device is not there: its refused connections, or the ids that the user may have meant.
+import type { VNode } from "preact";
+import { call, path } from "../../api/client";
+import { useHasFormat4 } from "../../api/format";
+import { usePoll } from "../../api/hooks";
+import { may } from "../../api/session";
+import type { Device } from "../../api/types";
+import { moment, number, sentence } from "../../ui/format";
+import { DeviceLink, Note } from "../../ui/parts";
+
+interface Refusal {
+  at: number;
+  cause: string;
+  address: string;
+  user: string | null;
+  count: number;
+}
+
+/** Both of these are hints, so a failure to load them is not reported. */
+function useHint<T>(url: string | null, pause: number): T | null | undefined {
+  return usePoll(url, () => call<T>("GET", url ?? "").catch(() => null), pause).data;
+}
+
+export function LastRefusal({ id, device }: { id: string; device?: Device }): VNode | null {
+  const url = may("getStatus") ? path(["clients", id, "refusal"]) : null;
+  const refusal = useHint<{ refusal: Refusal | null }>(url, 3000)?.refusal;
+  if (!refusal) return null;
+  const { at, cause, address, user, count } = refusal;
+  const hasConnectedSince = at < (device?.connected_at ?? 0);
+  return (
+    <Note tone={hasConnectedSince ? "plain" : "warn"}>
+      <strong>A connection with this id was refused</strong> at {moment(at)}.{" "}
+      <bdi>{sentence(cause)}</bdi>
+      <p>
+        From {address}
+        {user && (
+          <>
+            {" "}
+            as user <bdi>{user}</bdi>
+          </>
+        )}
+        ; {number(count)} in all.
+        {hasConnectedSince && " The device has connected since."}
+      </p>
+    </Note>
+  );
+}
+
+export function NearDevices({ id }: { id: string }): VNode | null {
+  const url = useHasFormat4() ? path("devices", { near: id, limit: 5 }) : null;
+  const devices = useHint<{ devices: Device[] }>(url, Infinity)?.devices;
+  if (!devices?.length) return null;
+  return (
+    <div class="card body row">
+      Did you mean
+      {devices.map((each) => (
+        <DeviceLink key={each.id} id={each.id} />
+      ))}
+    </div>
+  );
+}

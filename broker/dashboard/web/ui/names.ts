@@ -1,0 +1,49 @@
+// The name of a device on every page: the value of a chosen tag, such as the plate, or else its id.
+import { useEffect, useState } from "preact/hooks";
+import { call, path } from "../api/client";
+import type { Tags } from "../api/types";
+import { Store, useStore } from "../store";
+
+const KEY = "naru.name-tag";
+const FRESH_MS = 60_000;
+const KEPT_MAX = 2000;
+
+/** The key of the naming tag, or an empty string. This browser keeps it. */
+export const nameTag = new Store(localStorage.getItem(KEY) ?? "");
+nameTag.listeners.add((key) => localStorage.setItem(KEY, key));
+
+const known = new Map<string, { at: number; tags: Promise<Tags> }>();
+
+function nameIn(tags: Tags, id: string): string {
+  const wanted = nameTag.value.toLowerCase();
+  return Object.entries(tags).find(([key]) => key.toLowerCase() === wanted)?.[1] ?? id;
+}
+
+export async function loadName(id: string): Promise<string> {
+  if (!nameTag.value) return id;
+  let entry = known.get(id);
+  if (!entry || entry.at + FRESH_MS < Date.now()) {
+    if (known.size >= KEPT_MAX) known.clear();
+    const answer = call<{ tags: Tags }>("GET", path(["devices", id, "tags"]));
+    entry = {
+      at: Date.now(),
+      tags: answer.then(
+        ({ tags }) => tags,
+        () => ({}),
+      ),
+    };
+    known.set(id, entry);
+  }
+  return nameIn(await entry.tags, id);
+}
+
+/** Pass the tags if they are at hand. Otherwise it returns the id until they are loaded. */
+export function useDeviceName(id: string, tags?: Tags): string {
+  const key = useStore(nameTag);
+  const [loaded, setLoaded] = useState({ id, name: id });
+  const needsTags = !tags;
+  useEffect(() => {
+    if (needsTags) void loadName(id).then((name) => setLoaded({ id, name }));
+  }, [id, key, needsTags]);
+  return tags ? nameIn(tags, id) : loaded.id === id ? loaded.name : id;
+}

@@ -1,0 +1,186 @@
+"""The tasks of a support agent and of an administrator."""
+
+import json
+
+import pytest
+from playwright.sync_api import expect
+
+from command_devices import report, send_command, take_commands
+from dashboard_browser import MARKUP, SECTIONS
+from http_api import ApiClient, with_api
+from narud_server import ROOT, wait_until
+from raw_mqtt import V5
+from stepped_clock import SteppedClock
+
+DEFINITIONS = (
+    "alert service\nwhen km > 1000\nalert theft\nwhen tamper\n"
+    "trip drive\nbegin speed > 0\ntags plate\n"
+)
+AXE = ROOT / "build/dashboard/node_modules/axe-core/axe.min.js"
+
+
+@pytest.fixture
+def site(start_broker, tmp_path):
+    for name in "passwords", "acl":
+        (tmp_path / name).touch(0o600)
+    (tmp_path / "acl").write_text("pattern readwrite #\n")
+    access = f"password_file {tmp_path}/passwords\nacl_file {tmp_path}/acl\nmax_api_request_rate 0"
+    node = start_broker(with_api(access), SECTIONS + DEFINITIONS)
+    for number in range(60):
+        report(node, f"car-{number:02}", km=2000, lat=50 + number / 100, lon=8)
+    assert node.api("PATCH", "/v1/devices/car-57/tags", {"tags": {"plate": "67HA3421"}})[0] == 200
+    report(node, "car-57", tamper=True, speed=30)
+    return node
+
+
+def test_a_car_is_found_and_named_by_its_plate(site, open_tab):
+    tab = open_tab(site).log_in("viewer")
+    page = tab.go("fleet")
+    page.get_by_role("searchbox").fill("ha34")
+    expect(tab.card("Devices").get_by_role("link")).to_have_text(["car-57"])
+    expect(page.get_by_role("application")).to_have_attribute("aria-label", "Map of 1 device")
+    tab.fill(Name_devices_by_tag="plate")
+    tab.button("Apply").click()
+    page.get_by_role("link", name="67HA3421").click()
+    expect(page.get_by_role("heading", level=1)).to_have_text("67HA3421")
+    page.get_by_role("link", name="‹ Fleet").click()  # noqa: RUF001
+    expect(page.get_by_role("searchbox")).to_have_value("ha34")
+    tab.go("alerts")
+    expect(tab.card("Open alerts")).to_contain_text("67HA3421")
+    tab.go("fleet?where=lat>50.555")
+    expect(page.get_by_role("application")).to_have_attribute("aria-label", "Map of 4 devices")
+
+
+def test_the_newest_alert_comes_first_and_is_counted(site, open_tab):
+    tab = open_tab(site, viewport={"width": 390, "height": 800}).log_in("commander")
+    page = tab.go("alerts")
+    first = tab.card("Open alerts").locator("tbody tr").first
+    expect(first).to_contain_text("theft")
+    expect(page.get_by_role("navigation")).to_contain_text("61")
+    expect(first.get_by_role("button")).to_be_in_viewport(ratio=1)
+    first.get_by_role("button").press("Enter")
+    expect(page.get_by_role("navigation")).to_contain_text("60")
+    tab.button("Acknowledged").click()
+    expect(tab.card("Open alerts").locator(".badge")).to_have_text(["theft"])
+
+
+def test_a_page_says_why_a_car_does_not_work(site, open_tab, join):
+    take_commands(join(site, V5, "car-57"))
+    send_command(
+        site,
+        "car-57",
+        "stop",
+        guard={"condition": "speed = 0", "max_age_s": 600, "wait": True},
+        expires_s=3600,
+    )
+    join(site, V5, "car-57", username=MARKUP, password="wrong", expect_code=0x86)
+    tab = open_tab(site).log_in("commander")
+    page = tab.go("fleet/car-57")
+    expect(page.get_by_role("status").filter(has_text="was refused")).to_contain_text(MARKUP)
+    reason = site.get("/v1/devices/car-57/commands/stop")["queued_reason"]
+    expect(tab.card("Commands")).to_contain_text(reason[1:])
+    tab.fill(Desired_values='{"locked": true}')
+    tab.button("Set desired").click()
+    expect(tab.card("State")).to_contain_text("pending")
+    tab.screenshot("troubled-car")
+    tab.button("End trip").click()
+    tab.confirm("End trip")
+    expect(tab.card("Trips")).to_contain_text("requested; plate 67HA3421")
+    tab.go("fleet/car57")
+    page.get_by_role("link", name="car-57").wait_for()
+
+
+def test_input_and_pages_outlast_a_visit_elsewhere(site, open_tab):
+    tab = open_tab(site).log_in()
+    page = tab.go("fleet")
+    tab.button("Next").click()
+    page.get_by_role("link", name="car-55").wait_for()
+    tab.go("alert")
+    tab.fill(Name="ajar", When="door = open")
+    tab.go("fleet")
+    page.get_by_role("link", name="car-55").wait_for()
+    tab.go("alert")
+    tab.button("Save alert").click()
+    expect(page.get_by_role("status").filter(has_text="Saved")).to_contain_text("write 'open'")
+    tab.go("alert")
+    expect(page.get_by_role("textbox", name="Name")).to_have_value("")
+
+
+def test_an_admin_grants_access_and_reads_the_audit(site, open_tab, join):
+    tab = open_tab(site).log_in()
+    page = tab.go("access")
+    tab.button("New token").click()
+    tab.fill(Name="desk", Only_the_devices="car-5*")
+    tab.confirm("Save")
+    desk = ApiClient(site, page.locator("pre").inner_text())
+    assert desk.get("/v1/identity").expect()["devices"] == "car-5*"
+    tab.button("New user").click()
+    tab.fill(Name="ann")
+    page.get_by_label("Password", exact=True).fill("secret")
+    tab.confirm("Save")
+    join(site, username="ann", password="secret")
+    tab.screenshot("access")
+    page.get_by_role("row", name="desk").get_by_role("button", name="Revoke").click()
+    tab.confirm("Revoke")
+    desk.get("/v1/identity").expect(401)
+
+    page.get_by_role("link", name="Audit").click()
+    caller = ApiClient(site, tab.token).get("/v1/identity").expect()["caller"]
+    tab.fill(Key=caller)
+    tab.button("Apply").click()
+    expect(tab.card("Records").locator("tbody tr")).to_have_count(3)
+    assert "secret" not in tab.card("Records").inner_text()
+    page.get_by_label("To (").fill("2020-01-01T00:00")
+    tab.button("Apply").click()
+    expect(tab.card("Records")).to_contain_text("No record matches")
+
+
+def test_held_commands_are_released(site, open_tab, join):
+    car = take_commands(join(site, V5, "car-01"))
+    car.close()
+    send_command(site, "car-01", "late", expires_s=3600)
+    SteppedClock(site).set(-86_400)
+    site.crash_and_restart()
+    tab = open_tab(site).log_in("operator")
+    tab.go("commands")
+    expect(tab.card("Held commands")).to_contain_text("car-01")
+    tab.button("Release all").click()
+    tab.confirm("Release all")
+    wait_until(lambda: site.get("/v1/held-commands")["count"] == 0, what="the release")
+    assert json.loads(take_commands(join(site, V5, "car-01")).take().payload)["id"] == "late"
+
+
+@pytest.mark.parametrize(("width", "scheme"), [(390, "dark"), (1360, "light")])
+def test_each_page_fits_and_passes_axe(site, open_tab, width, scheme):
+    tab = open_tab(site, viewport={"width": width, "height": 860}, color_scheme=scheme).log_in()
+    tab.page.evaluate(AXE.read_text())
+    faults = []
+    for address in (
+        "overview",
+        "fleet",
+        "fleet/car-57",
+        "alerts",
+        "alert/theft",
+        "trip",
+        "zones",
+        "commands",
+        "pipeline",
+        "rules",
+        "sinks",
+        "streams/alerts",
+        "topics",
+        "cluster",
+        "certificates",
+        "access",
+    ):
+        page = tab.go(address)
+        page.evaluate("() => new Promise((go) => requestAnimationFrame(() => setTimeout(go)))")
+        expect(page.locator(".loading")).to_have_count(0)
+        tab.screenshot(f"{address.replace('/', '-')}-{width}")
+        assert page.evaluate("document.documentElement.scrollWidth") <= width, address
+        faults += [
+            (address, each["id"], each["nodes"][0]["html"])
+            for each in page.evaluate("axe.run({resultTypes: ['violations']})")["violations"]
+            if each["impact"] in ("serious", "critical")
+        ]
+    assert faults == []
