@@ -50,7 +50,9 @@ Answer get_refusal(Call call) {
   std::vector<Json> refusals = co_await std::move(asking);
   Json body;
   if (!is_local(call.request)) {
-    auto calling = ask_others(call.control, write_path({"v1", "clients", client_id, "refusal"}));
+    Bytes target = write_path({"v1", "clients", client_id, "refusal"});
+    target.append("?").append(of_guest).append("=true");  // Or they would pass it back.
+    auto calling = ask_others(call.control, std::move(target));
     const OtherNodes others = co_await std::move(calling);
     for (const OtherNodes::Told& each : others.told)
       refusals.push_back(parse_json(each.body).value_or(Json{}).at("refusal"));

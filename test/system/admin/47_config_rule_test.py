@@ -125,6 +125,7 @@ def test_dump_has_what_is_set_and_every_default(config):
     assert told["listeners"][0]["name"] == "1883 127.0.0.1"
     assert told["rules"] == [{"name": "reports", "from": ["report/+"], "where": None,
                               "select": [], "split": None, "pace": "0",
+                              "each_key": None, "transient": None, "proto_path": [],
                               "payload": "json", "lookup": None, "lookup_key": None,
                               "time": None, "time_zone": None, "position": None,
                               "each_where": None, "each_select": [], "compression": "none",
@@ -192,7 +193,8 @@ def test_a_rule_takes_a_message(config):
     assert verdict == {"rule": "reports", "matched": True, "filter": "report/+", "taken": True,
                        "stream": "reports", "key": "A7", "dead_letter": None, "reason": None,
                        "records": ['{"device_no": "A7"}'], "skipped": None, "lookup_miss": None,
-                       "odd_field": None, "unknown_fields": 0, "state": None, "position": None}
+                       "odd_field": None, "unknown_fields": 0, "state": None, "position": None,
+                       "other_keys": []}
 
 
 def test_a_payload_from_a_file_and_a_client(config, tmp_path):

@@ -44,7 +44,7 @@ def test_the_file_and_the_api_warn_alike(start_broker, tmp_path, kind, options, 
     done = check(tmp_path, "\n".join(lines))
     assert done.returncode == 0
     assert doubt in done.stderr
-    status, answer = start_broker().api("PUT", f"/v1/{kind}s/slip", options)
+    status, answer = start_broker("", "stream unused").api("PUT", f"/v1/{kind}s/slip", options)
     assert status == 201
     assert any(doubt in each for each in answer["warnings"])
 

@@ -21,6 +21,7 @@ ROUTES_BY_ROLE = {
         GET /v1/campaigns/{id}/results
         GET /v1/clients
         GET /v1/clients/{client_id}
+        GET /v1/clients/{client_id}/refusal
         GET /v1/commands
         GET /v1/devices
         GET /v1/devices/{device}
@@ -66,6 +67,7 @@ ROUTES_BY_ROLE = {
         GET /v1/zones/{name}
         GET /v1/zone-shapes
         GET /v1/open-alerts
+        GET /v1/open-trips
     """,
     "commander": """
         DELETE /v1/commands
@@ -78,6 +80,7 @@ ROUTES_BY_ROLE = {
         PUT /v1/devices/{device}/tags
         PATCH /v1/devices/{device}/tags
         POST /v1/devices/{device}/alerts/{alert}/acknowledge
+        POST /v1/devices/{device}/trips/{trip}/end
         POST /v1/tags
         POST /v1/publish
         PUT /v1/streams/{stream}/consumers/{consumer}
@@ -211,7 +214,8 @@ def test_a_role_calls_its_routes_and_no_others(broker, role):
 def test_a_device_pattern_permits_only_calls_about_its_devices(broker):
     api = client_of(broker, "admin", "vans", devices="van-*")
     for (method, pattern), role in ROUTES.items():
-        if role == "none" or pattern in ("/v1/openapi.json", "/v1/identity", "/v1/open-alerts"):
+        if role == "none" or pattern in ("/v1/openapi.json", "/v1/identity", "/v1/open-alerts",
+                                         "/v1/open-trips"):
             api.request(method, pattern).expect(200)
             continue
         assert "limited to the devices 'van-*'" in api.request(method, path_of(pattern)).error(403)

@@ -41,7 +41,7 @@ def test_a_renter_reads_only_the_data_of_the_rental(broker, join):
     car = join(broker)
     # Three trips. The second begins before the rental, and the third lies within it.
     for second, speed in enumerate([177, 0, 17, 18, 0, 120, 0, 19]):
-        values = {"t": T0 + second * 1000, "speed": speed, "lat": 37 + second / 100, "lon": 127}
+        values = {"t": T0 + second * 1000, "speed": speed, "lat": 37 + second / 1e3, "lon": 127}
         car.publish("vehicles/car/telemetry",
                     json.dumps({**values, **({"earlier": 1} if second == 0 else {})}), 1)
         if second == 6:
@@ -57,11 +57,11 @@ def test_a_renter_reads_only_the_data_of_the_rental(broker, join):
         speeds = read(f"history?signals=speed{query}")["signals"]["speed"]
         assert [speed for _, speed in speeds] == [18, 0, 120, 0]
     track = renter.get("/v1/devices/car/track?format=csv").body.decode()
-    assert re.findall(r"37\.0(\d)", track) == ["3", "4", "5", "6"]
+    assert re.findall(r"37\.00(\d)", track) == ["3", "4", "5", "6"]
     assert [(each["at"] - T0, each["values"]) for each in read("events")["events"]] == [
         (5000, {}), (6000, {})]
     (trip,) = read("trips")["trips"]
-    assert (trip["started_at"] - T0, trip["start"], trip["end"]["lat"]) == (5000, None, 37.06)
+    assert (trip["started_at"] - T0, trip["start"], trip["end"]["lat"]) == (5000, None, 37.006)
     renter.get(f"/v1/devices/car/history?to={T0 + 2000}").expect(403)
     renter.get("/v1/devices/car").expect(403)
 

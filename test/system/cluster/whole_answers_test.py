@@ -21,7 +21,8 @@ RECORDS = "/v1/streams/telemetry/records"
 # These read no lane: they describe the node that is asked, or its own copy of shared data.
 OF_ONE_NODE = re.compile(
     r"/v1/(status|health/.*|metrics|identity|openapi.json|nodes|lanes.*|drain|routes|topics|store"
-    r"|retained|alerts|trips|zones|zone-shapes|sink-options|ca/certificates|streams/.*/lanes)"
+    r"|retained|alerts|trips|zones|zone-shapes|sink-options|ca/certificates|streams/.*/lanes"
+    r"|clients/.*/refusal)"
 )
 # Their counters belong to nodes, so only their shape is compared.
 COUNTERS = ("/v1/history", "/v1/rules")

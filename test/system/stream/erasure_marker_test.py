@@ -159,7 +159,9 @@ def test_no_route_topic_or_sink_has_a_marker_of_an_erased_rental(
         report(node, car.id, door=door)
     send_command(node, car.id, "return", guard=IN_DEPOT)
     await_command(node, car.id, "return", "rejected")
-    markers = re.compile(rf"{MARKER}|(?<!\d)({abs(car.lat)}|{abs(car.lon)})".replace(".", r"\."))
+    # The Socar car has moved less than the drift, so its trip starts at its first fix.
+    degrees = f"{abs(car.lat)}|{abs(car.lon)}" + ("|37.5443" if name == "socar" else "")
+    markers = re.compile(rf"{MARKER}|(?<!\d)({degrees})".replace(".", r"\."))
 
     def find_markers(texts):
         return {place for place, text in texts.items() if markers.search(text)}

@@ -45,6 +45,12 @@ std::set<Bytes> trips_of(Drive& drive) {
   return trips;
 }
 
+int metres_of(const std::set<Bytes>& trips) {
+  int metres = 0;
+  for (const Bytes& each : trips) metres += std::stoi(each.substr(each.find(':') + 1));
+  return metres;
+}
+
 }  // namespace
 
 TEST_CASE("an alert within a gap is reported late, once", "[alert]") {
@@ -104,7 +110,12 @@ TEST_CASE("a buffer that follows the newest report gives the trips of the drive"
     if (steps[from - 1].speed == 0 && steps[from - std::min<std::size_t>(from, 8)].speed != 0)
       continue;
     CAPTURE(seed, from, newest);
-    CHECK(trips_of(late) == trips_of(in_order));
+    const std::set<Bytes> found = trips_of(late), expected = trips_of(in_order);
+    CHECK(metres_of(found) == metres_of(expected));
+    // A stop at the end of the gap ends a late trip, however short it turns out to be.
+    const std::size_t later = std::min(newest + 6, steps.size() - 1);
+    if (steps[newest].speed != 0 || steps[later].metres == steps[newest].metres)
+      CHECK(found == expected);
   }
 }
 

@@ -3,7 +3,6 @@ import type { VNode } from "preact";
 import { call, path } from "../../api/client";
 import { useHasFormat4 } from "../../api/format";
 import { usePoll } from "../../api/hooks";
-import { may } from "../../api/session";
 import type { Device } from "../../api/types";
 import { moment, number, sentence } from "../../ui/format";
 import { DeviceLink, Note } from "../../ui/parts";
@@ -22,7 +21,7 @@ function useHint<T>(url: string | null, pause: number): T | null | undefined {
 }
 
 export function LastRefusal({ id, device }: { id: string; device?: Device }): VNode | null {
-  const url = may("getStatus") ? path(["clients", id, "refusal"]) : null;
+  const url = path(["clients", id, "refusal"]);
   const refusal = useHint<{ refusal: Refusal | null }>(url, 3000)?.refusal;
   if (!refusal) return null;
   const { at, cause, address, user, count } = refusal;
