@@ -127,7 +127,7 @@ def test_a_zone_is_drawn_around_a_car_and_another_is_uploaded(site, open_tab):
     tab.confirm("Delete")
     tab.go("fleet?where=in_zone('depot')")
     expect(tab.card("Devices").get_by_role("link")).to_have_text(["car1"])
-    expect_map(tab, "2 devices, 1 zone")
+    expect_map(tab, "1 device, 1 zone")
 
 
 def test_a_token_for_one_car_sees_its_past_and_downloads_a_trip(site, open_tab, join):
