@@ -269,7 +269,7 @@ def upload_expanding_burst(fleet):
     """Each batch grows to many times its size, and fills the budget of an event loop iteration."""
     car = fleet.pick("car")
     client = fleet.clients[car.name]
-    for lat in (34, 35):
+    for lat in (34, 35, 35):  # A jump counts once the next report confirms it.
         client.link.run(functools.partial(client.upload, [{"lat": lat, "lon": 128}], copies=600))
     car.report({"lat": 35, "lon": 128})
     fleet.settle(car)
@@ -297,9 +297,14 @@ def upload_batch_through_tunnel(fleet):
     car = fleet.pick("car")
     client = fleet.clients[car.name]
     fleet.settle(car)
-    for samples in ([{"speed": 90}, {"lat": 0, "lon": 0}], [{"lat": 31, "lon": 128}, {"speed": 0}]):
+
+    def is_on_map():
         shown = fleet.site.call("GET", f"/v1/devices/{car.name}")["position"]
-        assert shown["lat"] == car.reported["lat"]
+        return shown["lat"] == car.reported["lat"]
+
+    confirmed_jump = [{"lat": 31, "lon": 128}] * 2
+    for samples in ([{"speed": 90}, {"lat": 0, "lon": 0}], [*confirmed_jump, {"speed": 0}]):
+        wait_until(is_on_map, PATIENCE_SECONDS, "the fix")  # A lone latitude waits for its pair.
         client.link.run(functools.partial(client.upload, samples))
     car.report({"lat": 31, "lon": 128, "speed": 0})
     fleet.settle(car)

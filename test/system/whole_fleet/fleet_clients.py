@@ -162,6 +162,8 @@ class Car:
     def report(self, values, serial, age_s=0, ticks_per_second=1000):
         measured_at = (next_millisecond() - 1000 * age_s) * ticks_per_second // 1000
         payload = {**values, "serial": serial, "measured_at": measured_at}
+        if "lon" in values:
+            del payload["measured_at"]  # By the car's own clock, such a jump would be no fix.
         self.link.publish(f"{self.prefix}/telemetry", json.dumps(payload))
 
     def upload(self, samples, copies=1):
