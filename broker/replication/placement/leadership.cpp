@@ -10,7 +10,7 @@ namespace naru::broker {
 
 Leadership::Leadership(ReplicationHost& host, const ReplicationSettings& settings,
                        ReplicaSet& replicas, std::deque<LaneReplica>& lanes,
- const cluster::Directory& directory)
+                       const cluster::Directory& directory)
     : host_(host),
       settings_(settings),
       replicas_(replicas),
