@@ -92,7 +92,8 @@ bool FixFilter::doubts(WallMillis coordinates_at, WallMillis now) const {
 std::optional<GeoPosition> FixFilter::newest(std::optional<GeoPosition> coordinates,
                                              WallMillis now) const {
   if (!coordinates || doubts(coordinates->at, now)) return last;
-  return last && last->is_better_than(*coordinates) ? last : std::move(coordinates);
+  if (last && last->is_better_than(*coordinates)) return last;
+  return coordinates;
 }
 
 std::optional<CurrentFix> FixFilter::current(const StateLeaves& reported, WallMillis now) const {

@@ -288,7 +288,7 @@ Result<std::shared_ptr<const ZoneIndex>> ZoneIndex::build(std::vector<ZoneShape>
   for (ZoneShape& shape : shapes) {
     std::optional<PolygonEdges> edges;
     if (const Bytes fault = check_shape(shape, edges, comparisons); !fault.empty()) {
-      const Error error = shape.error(fault);
+      Error error = shape.error(fault);
       if (remove_slivers(shape, comparisons) == 0) return error;
       if (++repairs <= named_repairs_max)
         notice.append(notice.empty() ? "" : "; ").append(shape.error("a sliver was removed").text);
@@ -303,6 +303,7 @@ Result<std::shared_ptr<const ZoneIndex>> ZoneIndex::build(std::vector<ZoneShape>
         return shape.error(left);
     }
     kept.push_back(std::move(shape));
+    // NOLINTNEXTLINE(bugprone-unchecked-optional-access): check_shape() has found no fault.
     all_edges.push_back(std::move(*edges));
   }
   if (kept.empty()) return Error{Errc::invalid, "no ring encloses an area"};
