@@ -145,23 +145,24 @@ Bytes Relay::on_publish(Side from, const mqtt::Frame& frame, Instant now) {
     drop(from, publish, "no topic line matches it");
   } else if (!mqtt::valid_topic(*topic) || topic->size() > mqtt::string_size_limit) {
     drop(from, publish, "the remapped topic is not valid");
-  } else if (!carry(from, publish, *topic)) {
+  } else if (const auto properties = carry(from, publish, *topic); !properties) {
     drop(from, publish,
          Bytes{"it is larger than "}.append(name_of(other(from))).append(" accepts"));
   } else if (from == Side::local) {
     last_publish_at_ = now;
     commands_.on_sent(*topic, publish.payload);
-    if (it.open.contains(publish.packet_id)) keep_until_answered(publish.packet_id, frame);
+    if (it.open.contains(publish.packet_id))
+      keep_until_answered(publish.packet_id, frame, mqtt::claims_age(*properties));
   }
   return {};
 }
 
 // A rejected publish becomes a dead letter. MQTT 3 cannot reject one.
-void Relay::keep_until_answered(mqtt::PacketId id, const mqtt::Frame& frame) {
+void Relay::keep_until_answered(mqtt::PacketId id, const mqtt::Frame& frame, bool is_aged) {
   if (version(Side::remote) != Version::v5 || sent_.contains(id)) return;
-  sent_[id] = {frame.first_byte, frame.size, Bytes{frame.body}, now_, mqtt::claims_age(scratch_)};
+  sent_[id] = {frame.first_byte, frame.size, Bytes{frame.body}, now_, is_aged};
   pace_.on_sent(frame.size);
-  if (sent_[id].is_aged) commands_.backlog().on_sent();
+  if (is_aged) commands_.backlog().on_sent();
 }
 
 Bytes Relay::park(Side from, const mqtt::Frame& frame) {
@@ -226,7 +227,7 @@ BytesView Relay::passing_properties(Side from, const mqtt::Publish& publish) {
   return scratch_;
 }
 
-bool Relay::carry(Side from, const mqtt::Publish& publish, const Bytes& topic) {
+std::optional<BytesView> Relay::carry(Side from, const mqtt::Publish& publish, const Bytes& topic) {
   Leg& it = leg(from);
   Leg& to = leg(other(from));
   mqtt::PublishHead head;
@@ -239,7 +240,7 @@ bool Relay::carry(Side from, const mqtt::Publish& publish, const Bytes& topic) {
   const BytesView properties = passing_properties(from, publish);
   const std::size_t size = mqtt::publish_size(to.version, head, topic, properties, publish.payload);
   const std::size_t most = to.packet_size_max == 0 ? mqtt::packet_size_limit : to.packet_size_max;
-  if (size > most) return false;
+  if (size > most) return std::nullopt;
   constexpr std::size_t alias_bytes_max = 5;
   // The topic of a reply is not used again.
   const bool takes_alias = size + alias_bytes_max <= most && !topic.ends_with("/reply");
@@ -250,14 +251,14 @@ bool Relay::carry(Side from, const mqtt::Publish& publish, const Bytes& topic) {
                        publish.payload);
   to.aliases.sent(topic, choice);
   ++(from == Side::local ? counters_.sent : counters_.received);
-  if (publish.qos == Qos::at_most_once) return true;
+  if (publish.qos == Qos::at_most_once) return properties;
   if (head.qos == Qos::at_most_once) {
     answer(from, publish);
-    return true;
+    return properties;
   }
   it.open.insert(publish.packet_id);
   if (head.qos != publish.qos) it.lowered.insert(publish.packet_id);
-  return true;
+  return properties;
 }
 
 void Relay::drop(Side from, const mqtt::Publish& publish, BytesView why) {

@@ -119,8 +119,9 @@ class Relay {
   void note_parked();
   // Replaces the receipt of a local message with what the remote broker must know of its age.
   void add_timing(const mqtt::Publish& publish, bool is_granted, Bytes& properties) const;
-  void keep_until_answered(mqtt::PacketId id, const mqtt::Frame& frame);
-  bool carry(Side from, const mqtt::Publish& publish, const Bytes& topic);
+  void keep_until_answered(mqtt::PacketId id, const mqtt::Frame& frame, bool is_aged);
+  // Returns the properties that were sent, valid until the next call; empty if it is too large.
+  std::optional<BytesView> carry(Side from, const mqtt::Publish& publish, const Bytes& topic);
   void drop(Side from, const mqtt::Publish& publish, BytesView why);
   void answer(Side from, const mqtt::Publish& publish);
   // `sent` is null unless the message came from this broker.

@@ -36,18 +36,19 @@ DiskRoom DiskWatch::room_of(int percent) const {
 }
 
 // Rounded up: a little above a limit is above it.
-int DiskWatch::percent_now() const {
+int DiskWatch::measure_percent() {
   const std::optional<DiskSpace> space = measure_();
   if (!space) return percent_;
+  lacks_inodes_ = space->lacks_inodes;
   if (space->lacks_inodes) return 100;
   const std::uint64_t all = space->used + space->free;
   return all == 0 ? 0 : static_cast<int>((space->used * 100 + all - 1) / all);
 }
 
-bool DiskWatch::look() { return take(percent_now()); }
+bool DiskWatch::look() { return take(measure_percent()); }
 
 bool DiskWatch::look_for_less() {
-  const int percent = percent_now();
+  const int percent = measure_percent();
   return percent > percent_ && take(percent);
 }
 
@@ -71,10 +72,9 @@ std::vector<std::string> DiskWatch::problems() const {
   if (!now.sessions) refused += ", messages for sessions";
   if (!now.ledger) refused += ", commands";
   if (refused.empty()) return {};
-  const bool lacks_inodes = measure_().value_or(DiskSpace{}).lacks_inodes;
   return {
       "the disk of " + directory_ +
-      (lacks_inodes ? " has too few free inodes" : " is " + std::to_string(percent) + " % full") +
+      (lacks_inodes_ ? " has too few free inodes" : " is " + std::to_string(percent) + " % full") +
       "; rejected until space is freed: " + refused};
 }
 

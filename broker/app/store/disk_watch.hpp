@@ -47,13 +47,14 @@ class DiskWatch {
 
  private:
   DiskRoom room_of(int percent) const;
-  int percent_now() const;
+  int measure_percent();
   bool take(int percent);
 
   const std::string directory_;
   const Measure measure_;
   const int streams_, sessions_, ledger_;  // Percent.
   std::atomic<int> percent_{0};
+  std::atomic<bool> lacks_inodes_{false};  // At the last measurement.
 };
 
 }  // namespace naru::broker

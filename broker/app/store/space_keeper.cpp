@@ -48,7 +48,10 @@ void SpaceKeeper::free_space(bool is_short) {
 }
 
 Result<void> SpaceKeeper::sweep_streams(bool is_short) {
-  constexpr std::uint64_t gain_min = 256 << 10, range_cost = 8 << 20;
+  constexpr std::uint64_t gain_min = 256 << 10;  // Less is not worth a compaction.
+  // An estimate of the table bytes that compacting one range rewrites. It decides only whether the
+  // ranges are compacted one by one, together or later; it never decides a deletion.
+  constexpr std::uint64_t range_cost = 8 << 20;
   const std::pair state{store_.stats().stream_deletions, is_short};
   if (examined_ == state) return {};
   storage::DeletedRecords deleted = find_deleted_records(store_);

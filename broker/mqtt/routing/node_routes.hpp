@@ -3,7 +3,7 @@
 // NodeRoutes is the route table of a node in a cluster: who wants what here, and which other nodes
 // and lanes want what. Each node tells the others of a filter when the first of its clean sessions,
 // or of the sessions of one of its lanes, has it, and again when the last has gone; nobody else
-// changes what it has said (I9 of the cluster design).
+// changes what it has said.
 //
 //   add, remove --first or last of its kind--> take_news() --in order--> hear() of every other node
 //

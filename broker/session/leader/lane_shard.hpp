@@ -7,7 +7,9 @@
 // Sans-IO: hops, outcomes of commits, messages read back and time go in; ShardOutput comes out.
 // Lives on one shard. Owned by ShardCore; settings, routes, publisher and output must outlive it.
 // Bounded by: units on their way to the disk, which the fronts' back-pressure bounds.
-// Invariants: I1, I2, I4, I5, I7, I10 of the cluster design, for a lane with one replica.
+// Invariants: an acknowledged message is delivered, expires or is counted as dropped; no reply
+// precedes the sync of the bytes that it depends on; a QoS 2 message is released once; a publisher's
+// order is kept; only a client's newest connection gets messages; a will fires once or is cancelled.
 #pragma once
 
 #include <functional>

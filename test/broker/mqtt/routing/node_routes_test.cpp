@@ -1,7 +1,7 @@
 // test/broker/mqtt/routing/node_routes_test.cpp
 //
 // Goal: after any changes every node knows exactly what the others want, however often they lose
-// sight of one another (B26-B32 of the cluster design). Method: a few cases by hand; then random
+// sight of one another. Method: a few cases by hand; then random
 // adds and removes on three nodes that hear one another's news in order, with links that are cut
 // and made anew, beside the rows the nodes own.
 
