@@ -14,7 +14,6 @@
 // Sans-IO: bytes and time go in; output() and events() say what to do. One thread; owned by the
 // edge that has the transport. Bounded: window_bytes kept for the peer, as many granted to it,
 // output_bytes and a frame in output(), one message of message_bytes.
-// Spec: cluster.md sections 3.3 and 3.14.
 #pragma once
 
 #include <array>

@@ -8,8 +8,9 @@
 // Lives on one shard. Owned by ShardCore; settings, routes, publisher and output must outlive it.
 // Bounded by: units on their way to the disk, which the fronts' back-pressure bounds.
 // Invariants: an acknowledged message is delivered, expires or is counted as dropped; no reply
-// precedes the sync of the bytes that it depends on; a QoS 2 message is released once; a publisher's
-// order is kept; only a client's newest connection gets messages; a will fires once or is cancelled.
+// precedes the sync of the bytes that it depends on; a QoS 2 message is released once; a
+// publisher's order is kept; only a client's newest connection gets messages; a will fires once or
+// is cancelled.
 #pragma once
 
 #include <functional>
