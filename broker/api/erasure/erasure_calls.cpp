@@ -17,6 +17,12 @@ namespace {
 
 constexpr std::uint64_t erasure_step_seconds = 20;
 
+// A refusal has the device's address and user name.
+void erase_refusal(RecentRefusals& refusals, const storage::ErasureScope& scope) {
+  const RecentRefusals::Refusal* const refusal = refusals.find(scope.device);
+  if (refusal != nullptr && scope.contains(refusal->at)) refusals.forget(scope.device);
+}
+
 // Returns null on failure.
 awaitable<std::shared_ptr<DeviceErasure>> erase_device_rows(Control* control,
                                                             const RecordSearch* search) {
@@ -94,6 +100,7 @@ awaitable<std::vector<LaneId>> erase_in_led_lanes(Control* control, RecordSearch
     const auto led = std::make_shared<std::vector<LaneId>>();
     auto committing = control->commit(
         shard, [scope = search->scope(), named, led](ShardCore& core, std::uint64_t request) {
+          erase_refusal(core.front().refusals(), scope);
           *led = erase_stream_records(core.lanes(), scope, *named, request);
           return !led->empty();
         });

@@ -68,7 +68,7 @@ class Front {
   const Connection* find(ConnectionId id) const { return context_.connections.find(id); }
   const ConnectionTable& connections() const { return context_.connections; }
   Pressure pressure() const { return context_.pressure; }
-  const RecentRefusals& refusals() const { return context_.refusals; }
+  RecentRefusals& refusals() { return context_.refusals; }
   Denials& denials() { return context_.denials; }
   Disconnector& disconnector() { return disconnector_; }
   Authorizer& authorizer() { return authorizer_; }

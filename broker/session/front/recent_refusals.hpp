@@ -28,10 +28,9 @@ class RecentRefusals {
   void add(ConnectionId connection, const Denial& denial, WallMillis at);
   // Returns null if there is none.
   const Refusal* find(BytesView client_id) const;
-
- private:
   void forget(BytesView client_id);
 
+ private:
   std::list<Refusal> refusals_;                              // The oldest first.
   std::map<BytesView, std::list<Refusal>::iterator> by_id_;  // The keys point into the list.
 };
