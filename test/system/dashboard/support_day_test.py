@@ -39,8 +39,16 @@ def test_a_car_is_found_and_named_by_its_plate(site, open_tab):
     page.get_by_role("searchbox").fill("ha34")
     expect(tab.card("Devices").get_by_role("link")).to_have_text(["car-57"])
     expect(page.get_by_role("application")).to_have_attribute("aria-label", "Map of 1 device")
+    page.evaluate("""() => {
+        const pen = CanvasRenderingContext2D.prototype, fillText = pen.fillText;
+        pen.fillText = function (text, ...place) {
+            document.body.dataset.label = text;
+            fillText.call(this, text, ...place);
+        };
+    }""")
     tab.fill(Name_devices_by_tag="plate")
     tab.button("Apply").click()
+    expect(page.locator("body")).to_have_attribute("data-label", "67HA3421")  # Drawn last.
     page.get_by_role("link", name="67HA3421").click()
     expect(page.get_by_role("heading", level=1)).to_have_text("67HA3421")
     page.get_by_role("link", name="‹ Fleet").click()  # noqa: RUF001

@@ -2,6 +2,7 @@
 import type { Map as Leaflet, Point } from "leaflet";
 import type { Vehicle } from "../api/types";
 import { color } from "../theme";
+import { loadName } from "../ui/names";
 import { outlines } from "./outlines";
 import { drawShapes, type Shapes } from "./shapes";
 
@@ -21,6 +22,8 @@ export class Painter {
   private shapes: Shapes = {};
   private hasTiles = false;
   private trails = new Map<string, [number, number][]>();
+  /** By id, for the vehicles that have a label. */
+  private names = new Map<string, string>();
 
   constructor(
     private readonly map: Leaflet,
@@ -192,15 +195,27 @@ export class Painter {
     pen.strokeStyle = color("map");
     pen.lineWidth = 3;
     const drawn: Point[] = [];
+    const names = new Map<string, string>();
     for (const { vehicle, point } of this.visible) {
       const isBeside = ({ x, y }: Point) =>
         x > point.x && x < point.x + 70 && Math.abs(y - point.y) < 12;
       const isNear = ({ x, y }: Point) => Math.abs(x - point.x) < 64 && Math.abs(y - point.y) < 13;
       if (drawn.some(isNear) || this.visible.some((other) => isBeside(other.point))) continue;
       drawn.push(point);
-      const label = vehicle.id.length > 24 ? vehicle.id.slice(0, 23) + "…" : vehicle.id;
+      const name = this.names.get(vehicle.id) ?? vehicle.id;
+      names.set(vehicle.id, name);
+      void this.refreshName(vehicle.id);
+      const label = name.length > 24 ? name.slice(0, 23) + "…" : name;
       pen.strokeText(label, point.x + 11, point.y + 4);
       pen.fillText(label, point.x + 11, point.y + 4);
     }
+    this.names = names;
+  }
+
+  private async refreshName(id: string): Promise<void> {
+    const name = await loadName(id);
+    if (!this.canvas.isConnected || !this.names.has(id) || this.names.get(id) === name) return;
+    this.names.set(id, name);
+    this.draw();
   }
 }
