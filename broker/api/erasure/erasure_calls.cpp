@@ -8,6 +8,7 @@
 #include "broker/fleet/erasure/device_erasure.hpp"
 #include "broker/fleet/erasure/message_erasure.hpp"
 #include "broker/net/http/reply.hpp"
+#include "broker/session/front/front.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "storage/tables/schema.hpp"
 
