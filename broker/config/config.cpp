@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <iterator>
+#include <map>
 #include <utility>
 
 #include "broker/config/access_options.hpp"
@@ -87,17 +88,43 @@ std::string fault_of_log_dest(std::string_view dest) {
   return "expected stderr, 'file PATH' or none";
 }
 
-template <class Rows>
-void append_table(std::string& page, std::string_view title, const Rows& rows,
-                  bool reloads_whole = false) {
-  page.append("\n## ").append(title).append("\n\n");
-  page.append("| Key | Value | Default | At reload | Meaning |\n|---|---|---|---|---|\n");
-  for (const auto& row : rows) {
-    OptionSpec spec = row.spec;
-    spec.reloadable = spec.reloadable || reloads_whole;
-    page.append(describe_option(spec));
+// The reference page. An option that an earlier section has in the same form is only named.
+struct ReferencePage {
+  std::string text;
+  std::map<std::string, std::string> first_section;  // By table row.
+
+  template <class Rows>
+  void append_table(const std::string& title, const Rows& rows, bool reloads_whole = false) {
+    std::vector<OptionSpec> specs;
+    for (const auto& row : rows) {
+      if (row.spec.is_for_tests) continue;
+      specs.push_back(row.spec);
+      specs.back().reloadable = row.spec.reloadable || reloads_whole;
+    }
+    append_specs(title, specs);
   }
-}
+
+  void append_specs(const std::string& title, const std::vector<OptionSpec>& specs) {
+    std::string table;
+    std::map<std::string, std::string> shared_keys;  // By the section that describes them.
+    for (const OptionSpec& spec : specs) {
+      const auto [row, is_new] = first_section.try_emplace(describe_option(spec), title);
+      if (is_new) {
+        table.append(row->first);
+        continue;
+      }
+      std::string& keys = shared_keys[row->second];
+      keys.append(keys.empty() ? "`" : ", `").append(spec.key).append("`");
+    }
+    text.append("\n## ").append(title).append("\n");
+    if (!table.empty()) {
+      text.append("\n| Key | Value | Default | At reload | Meaning |\n|---|---|---|---|---|\n");
+      text.append(table);
+    }
+    for (const auto& [section, keys] : shared_keys)
+      text.append("\nAs in \"").append(section).append("\": ").append(keys).append(".\n");
+  }
+};
 
 template <class Section>
 void dump_sections(std::string& out, std::string_view opening, const std::vector<Section>& sections,
@@ -164,7 +191,7 @@ const std::vector<OptionRow<Config>>& global_options() {
     option<&Config::pid_file>({.key = "pid_file", .help = "File that holds the process id, from when the listeners are open until narud exits."}),
     option<&Config::port_file>({.key = "port_file", .help = "File to which the listeners' ports are written once they are open."}),
     option<&Config::shards>({.key = "shards", .type = integer, .default_text = "0", .max = limits::shards, .unit = "threads", .help = "Threads that serve connections; 0 for one per processor."}),
-    option<&Config::front_hop>({.key = "front_hop", .type = word, .default_text = "direct", .words = "direct encode", .help = "For tests: encode serialises messages between connections and lanes, as if they were on different nodes."}),
+    option<&Config::front_hop>({.key = "front_hop", .type = word, .default_text = "direct", .words = "direct encode", .is_for_tests = true, .help = "For tests: encode serialises messages between connections and lanes, as if they were on different nodes."}),
     option<&Config::log_dest>({.key = "log_dest", .default_text = "stderr", .reloadable = true, .repeats = true, .help = "Log destination: stderr, file PATH or none. stdout, syslog and topic are treated as stderr."}),
     option<&Config::connection_messages>({.key = "connection_messages", .type = boolean, .default_text = "false", .reloadable = true, .help = "Log a notice for each client that connects or disconnects. mosquitto's default is true."}),
     option<&Config::log_type>({.key = "log_type", .type = word, .default_text = "information", .words = "none error warning notice information debug subscribe unsubscribe websockets internal all", .reloadable = true, .repeats = true, .help = "Minimum severity to log. If given more than once, the most verbose value applies."}),
@@ -293,7 +320,8 @@ std::string dump(const Config& config) {
 }
 
 std::string reference_page() {
-  std::string page =
+  ReferencePage page;
+  page.text =
       "# Configuration\n\n"
       "Start the broker with `narud -c FILE`. The file uses mosquitto.conf syntax: one `key value` "
       "per line, and `#` at the start of a line for a comment. It can be UTF-8 or UTF-16, with any "
@@ -309,24 +337,26 @@ std::string reference_page() {
       "- `naru config dump FILE` prints the effective values, including defaults.\n"
       "- `naru config reload` applies the options marked \"At reload\" to the running broker. "
       "Other options need a restart.\n\n"
+      "A size is a number of bytes such as 64k, 2M or 1G. A duration is written as 500ms, 10s, 5m, "
+      "48h or 7d, and a boolean as true or false. An option without a default is not set.\n\n"
       "This page is generated by `naru config reference`.\n";
-  append_table(page, "Global", global_options());
-  page.append(profile_reference());
-  append_table(page, "listener PORT [ADDRESS]", listener_options());
-  append_table(page, "listener PORT [ADDRESS], under per_listener_settings", own_options());
-  append_table(page, "stream NAME", stream_options(), true);
-  append_table(page, "rule NAME", rule_options(), true);
-  append_table(page, "alert NAME", alert_options(), true);
-  append_table(page, "trip NAME", trip_options(), true);
-  append_table(page, "zone NAME", zone_options(), true);
+  page.append_table("Global", global_options());
+  page.text.append(profile_reference());
+  page.append_table("listener PORT [ADDRESS]", listener_options());
+  page.append_table("listener PORT [ADDRESS], under per_listener_settings", own_options());
+  page.append_table("stream NAME", stream_options(), true);
+  page.append_table("rule NAME", rule_options(), true);
+  page.append_table("alert NAME", alert_options(), true);
+  page.append_table("trip NAME", trip_options(), true);
+  page.append_table("zone NAME", zone_options(), true);
   for (const SinkKindRow& kind : sink_kinds()) {
-    append_table(page, "sink " + std::string{kind.name} + " NAME", kind.options, true);
+    page.append_table("sink " + std::string{kind.name} + " NAME", kind.options, true);
   }
-  append_table(page, "source kafka NAME", source_options());
-  append_table(page, "connection NAME", bridge_options());
-  append_table(page, "cluster NAME", cluster_options());
-  append_foreign_table(page);
-  return page;
+  page.append_table("source kafka NAME", source_options());
+  page.append_table("connection NAME", bridge_options());
+  page.append_table("cluster NAME", cluster_options());
+  append_foreign_table(page.text);
+  return page.text;
 }
 
 std::optional<ForeignKey> find_foreign_key(std::string_view key) {

@@ -104,6 +104,20 @@ std::string expected_text(const OptionSpec& spec) {
   return {};
 }
 
+// Like expected_text(), without the examples that the reference page gives once.
+std::string value_text(const OptionSpec& spec) {
+  switch (spec.type) {
+    case OptionType::integer: return bounds_text(spec);
+    case OptionType::bytes: return "size, " + bounds_text(spec);
+    case OptionType::duration: return "duration, " + bounds_text(spec);
+    case OptionType::boolean: return "boolean";
+    case OptionType::text: return "string";
+    case OptionType::word: return join(split_words(spec.words), ", ");
+    case OptionType::lifetime: break;
+  }
+  return expected_text(spec);
+}
+
 Error wrong_value(const OptionSpec& spec, std::string_view given) {
   std::string text{spec.key};
   if (given.empty()) {
@@ -231,8 +245,8 @@ void append_option(std::string& out, const OptionSpec& spec,
 
 std::string describe_option(const OptionSpec& spec) {
   std::string row = "| `";
-  row.append(spec.key).append("` | ").append(expected_text(spec)).append(" | ");
-  row.append(spec.default_text.empty() ? "not set" : spec.default_text).append(" | ");
+  row.append(spec.key).append("` | ").append(value_text(spec)).append(" | ");
+  row.append(spec.default_text).append(" | ");
   row.append(spec.reloadable ? "yes" : "no").append(" | ").append(spec.help);
   if (spec.repeats) row.append(" Can be repeated.");
   return row.append(" |\n");

@@ -42,8 +42,9 @@ struct OptionSpec {
   std::string_view unit = {};
   std::string_view words = {};  // Separated by single spaces, in the order of the enumerators.
   bool reloadable = false;
-  bool secret = false;   // Never shown by dump.
-  bool repeats = false;  // May stand more than once; each adds to a list.
+  bool secret = false;        // Never shown by dump.
+  bool repeats = false;       // May stand more than once; each adds to a list.
+  bool is_for_tests = false;  // The reference page omits it.
   std::string_view help = {};
 };
 

@@ -60,6 +60,8 @@ TEST_CASE("Every option has valid defaults, help and a key of its own", "[config
   check_rows(bridge_options(), keys);
   check_rows(cluster_options(), keys);
   const std::string page = reference_page();
+  CHECK(keys.erase("front_hop") == 1);
+  CHECK_THAT(page, !Catch::Contains("front_hop"));
   for (const auto key : keys) CHECK_THAT(page, Catch::Contains("| `" + std::string{key} + "` |"));
 }
 

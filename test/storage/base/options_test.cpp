@@ -158,8 +158,7 @@ TEST_CASE("The reference shows type, bounds, default and help", "[options]") {
                         .unit = "watts",
                         .reloadable = true,
                         .help = "How bright."};
-  CHECK(describe_option(spec) ==
-        "| `watts` | a whole number, 1 to 100 watts | 60 | yes | How bright. |\n");
+  CHECK(describe_option(spec) == "| `watts` | 1 to 100 watts | 60 | yes | How bright. |\n");
 }
 
 }  // namespace naru::options_test

@@ -176,7 +176,8 @@ def test_dump_of_a_wrong_file_names_its_errors(config):
 def test_reference_explains_every_option_of_a_dump(config):
     page = naru("config", "reference")
     keys = {line.split("\t")[1] for line in naru("config", "dump", config(RULES)).splitlines()}
-    assert keys and [key for key in keys if f"| `{key}` |" not in page] == []
+    unlisted = [key for key in keys if f"| `{key}` |" not in page]
+    assert unlisted == ["front_hop"]  # It is for tests.
     assert json.loads(naru("--json", "config", "reference"))["markdown"] == page
 
 
