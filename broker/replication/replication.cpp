@@ -114,7 +114,7 @@ void Replication::receive(MemberNumber from, GroupId id, peer::Message& message,
       receiver_.on(from, id, std::move(each.chunk), shift, std::move(each.payloads));
     } else if constexpr (std::is_same_v<Kind, peer::SnapshotAck>) {
       sender_.on(from, each, directory_);
-    } else if constexpr (std::is_same_v<Kind, peer::Report>) {
+    } else if constexpr (std::is_same_v<Kind, peer::Report> || std::is_same_v<Kind, peer::Rests>) {
       reports_.on(from, std::move(each));
     } else if constexpr (std::is_same_v<Kind, peer::SharedPayload> ||
                          std::is_same_v<Kind, peer::PayloadMissing>) {

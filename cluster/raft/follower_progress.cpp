@@ -45,6 +45,14 @@ void FollowerProgress::on_response(const AppendResponse& response, const Log& lo
   }
 }
 
+void FollowerProgress::on_rest(Index last, Instant now, Instant until) {
+  if (!has_whole_log(last)) return;
+  rest_.at = last;
+  rest_.until = until;
+  caught_up_ = now;
+  goal_.at = Instant::never();
+}
+
 void FollowerProgress::request_heartbeat(Index commit, Instant now) {
   is_heartbeat_due_ = true;
   if (goal_.at != Instant::never()) return;

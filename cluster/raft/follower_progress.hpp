@@ -52,6 +52,12 @@ class FollowerProgress {
 
   void on_response(const AppendResponse& response, const Log& log, Instant now);
   void on_contact(Instant now) { heard_ = now; }
+  // The follower knows that the log is committed up to its end, `last`. See Group::on_rest().
+  void on_rest(Index last, Instant now, Instant until);
+  // Returns true if the follower needs no heartbeat.
+  bool rests(Index last, Instant now) const {
+    return has_whole_log(last) && rest_.at == last && now < rest_.until;
+  }
   // The follower is being sent a snapshot at this index.
   void begin_snapshot(Index index) {
     restart(Mode::receiving, index + 1);
@@ -59,6 +65,7 @@ class FollowerProgress {
   }
   void cancel_snapshot() { mode_ = is_receiving_snapshot() ? Mode::snapshot : mode_; }
   void request_heartbeat(Index commit, Instant now);
+  bool is_heartbeat_due() const { return is_heartbeat_due_; }
   // Entries after this index are not sent.
   void send_through(Index index) { send_through_ = index; }
 
@@ -71,6 +78,9 @@ class FollowerProgress {
   enum class Mode : std::uint8_t { probing, replicating, snapshot, receiving };
 
   void restart(Mode mode, Index next);
+  bool has_whole_log(Index last) const {
+    return mode_ == Mode::replicating && !is_restored_ && trusted_match() == last;
+  }
 
   Node node_;
   Mode mode_ = Mode::probing;
@@ -87,6 +97,10 @@ class FollowerProgress {
     Index commit = 0;  // As it was at `at`. Reaching it moves caught_up_ there.
     Instant at = Instant::never();
   } goal_;
+  struct {
+    Index at = 0;  // The end of the log when the follower last reported that it rests.
+    Instant until;
+  } rest_;
   bool is_heartbeat_due_ = true;
   std::deque<std::pair<Index, std::size_t>> in_flight_;  // The last index and size of each Append.
   std::size_t in_flight_bytes_ = 0;

@@ -79,6 +79,24 @@ void Group::on_contact(Node from, Term term, bool is_leader, Instant now) {
   if (FollowerProgress* const follower = find_follower(from)) follower->on_contact(now);
 }
 
+void Group::on_rest(Node from, Position position, Instant now) {
+  on_contact(from, position.term, false, now);
+  FollowerProgress* const follower = find_follower(from);
+  if (follower != nullptr && position == Position{state_.term, log_.last().index})
+    follower->on_rest(position.index, now, now + settings_.election_timeout / 2);
+}
+
+// Without contact from the leader, the heartbeats resume before the election timeout ends.
+std::optional<Position> Group::rests_at(Instant now) const {
+  const Index last = log_.last().index;
+  const bool follows = role_ == Role::follower && following_.leader != 0 &&
+                       now - following_.heard < settings_.election_timeout / 3;
+  if (!follows || !state_.is_complete || state_.is_restored ||
+      std::min({following_.verified, following_.replicated, commit_, log_.synced()}) < last)
+    return std::nullopt;
+  return Position{state_.term, last};
+}
+
 void Group::campaign_soon(Instant now) {
   if (leader() == 0) restart_timer(now, {});
 }
@@ -392,7 +410,9 @@ void Group::tick_leader(Instant now) {
   if (now < leader_->heartbeat_at) return;
   // A little early, so that a caller who ticks once per interval never skips one.
   leader_->heartbeat_at = now + settings_.heartbeat * 9 / 10;
-  for (FollowerProgress& each : leader_->followers) each.request_heartbeat(commit_, now);
+  for (FollowerProgress& each : leader_->followers) {
+    if (!each.rests(log_.last().index, now)) each.request_heartbeat(commit_, now);
+  }
 }
 
 bool Group::is_in_sync(Node node, Instant now) const {
@@ -476,6 +496,10 @@ bool Group::take_messages(std::vector<Outgoing>& out, const std::function<bool(N
     }
   }
   return has_more;
+}
+
+bool Group::has_messages() const {
+  return !outbox_.empty() || std::ranges::any_of(followers(), &FollowerProgress::is_heartbeat_due);
 }
 
 Unsaved Group::begin_save() {

@@ -10,7 +10,7 @@
 //   2. writes begin_save(), syncs it and calls end_save(), with one save in progress at a time;
 //   3. applies the entries up to commit(), and compacts those that it no longer needs.
 // A vote is returned only once it is synced, and an acknowledgement covers only synced entries.
-// Messages may be lost, repeated and reordered.
+// Messages may be lost, repeated and reordered. An idle group can do without any: see on_rest().
 //
 // No IO. Used on one thread.
 #pragma once
@@ -73,6 +73,10 @@ class Group {
   // The node leads in that term, or follows this replica. It counts as a heartbeat or its response,
   // but names no log position, so it may overtake Appends.
   void on_contact(Node from, Term term, bool is_leader, Instant now);
+  // The follower's rests_at() has returned this position. It counts as a contact. Unless the log
+  // grows, the follower gets no heartbeat for half an election timeout, so the caller must keep it
+  // in contact with this leader. A follower that needs a heartbeat stops reporting that it rests.
+  void on_rest(Node from, Position position, Instant now);
   // Replicas of lower rank campaign earlier.
   void set_rank(unsigned rank) { timer_.rank = rank; }
   // Starts a pre-vote at the next tick, unless a leader is known.
@@ -117,6 +121,10 @@ class Group {
   // Entries go only to nodes for which has_room() is true. A node gets at most one Append for
   // each call. Returns true if entries are left that a further call could send.
   bool take_messages(std::vector<Outgoing>& out, const std::function<bool(Node)>& has_room);
+  // Returns true if a message or a heartbeat is due. New entries alone do not count.
+  bool has_messages() const;
+  // On a follower that a heartbeat could teach nothing, returns its term and last index.
+  std::optional<Position> rests_at(Instant now) const;
   bool has_unsaved() const { return saves_.is_dirty || log_.saving() < log_.last().index; }
   Unsaved begin_save();
   void end_save(Instant now);

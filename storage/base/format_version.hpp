@@ -80,6 +80,7 @@ enum class Feature : std::uint8_t {
   packed_zones,
   alert_inbox,
   device_search,
+  resting_groups,  // An idle Raft group sends heartbeats.
 };
 
 struct FeatureRow {
@@ -141,6 +142,7 @@ inline constexpr auto feature_table = std::to_array<FeatureRow>({
     {Feature::packed_zones, 4, "a zone above 900 KiB"},
     {Feature::alert_inbox, 4, "sorting or filtering open alerts"},
     {Feature::device_search, 4, "finding devices by a part of a tag, or filtering positions"},
+    {Feature::resting_groups, 4, "reporting idle Raft groups"},
 });
 
 static_assert(

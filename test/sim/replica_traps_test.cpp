@@ -38,6 +38,29 @@ TEST_CASE("Idle lanes replace a leader that falls silent", "[simulation]") {
   CHECK(cluster.finish() == no_failures);
 }
 
+TEST_CASE("Idle lanes send no heartbeats, and still refill a replica", "[simulation]") {
+  ScriptedReplicas cluster{0};
+  const auto frames_sent = [&] {
+    std::size_t frames = 0;
+    for (const int node : {1, 2, 3})
+      frames += cluster.node(static_cast<broker::MemberNumber>(node))->replication()->frames_sent();
+    return frames;
+  };
+  cluster.pass(Seconds{6});
+  const std::size_t before = frames_sent();
+  cluster.pass(Seconds{3});
+  CHECK(frames_sent() == before);
+
+  broker::Replication& core = cluster.node(2)->replication()->core();
+  const auto groups = core.status().groups;
+  const auto lane = std::ranges::find(groups, 1, &broker::LaneStatus::leader) - groups.begin();
+  const std::uint64_t refills = core.status().counts.refills;
+  core.set_damaged(static_cast<broker::LaneId>(lane), true);
+  cluster.pass(Seconds{3});
+  CHECK(core.status().counts.refills == refills + 1);
+  CHECK(cluster.finish() == no_failures);
+}
+
 TEST_CASE("A publish with an unknown outcome is stored once", "[simulation]") {
   const auto failures = [](broker::PlantedFault planted) {
     ScriptedReplicas cluster{some_clients, planted};

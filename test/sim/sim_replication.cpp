@@ -50,6 +50,7 @@ void SimReplication::step() {
 }
 
 void SimReplication::send_frame(MemberNumber to, Bytes frame) {
+  ++frames_sent_;
   const auto link = frames_.find(to);
   if (link != frames_.end()) link->second.push_back(std::move(frame));
 }

@@ -47,6 +47,7 @@ class SimReplication final : public broker::ReplicationHost {
   std::size_t take_leader_changes() { return std::exchange(leader_changes_, 0); }
   // Returns true if it has read or loaded a part of a snapshot that recently.
   bool has_copied_within(Duration time) const { return copied_at_ + time > now(); }
+  std::size_t frames_sent() const { return frames_sent_; }  // Without the urgent ones.
   bool is_idle() const { return later_.empty() && core_->is_idle(); }
 
  private:
@@ -80,6 +81,7 @@ class SimReplication final : public broker::ReplicationHost {
   Instant tick_at_;
   std::vector<MemberNumber> leaders_;
   std::size_t leader_changes_ = 0;
+  std::size_t frames_sent_ = 0;
   Instant copied_at_;
 };
 

@@ -47,7 +47,8 @@ class FrameOutbox {
   static bool is_urgent(const peer::Message& message) {
     return std::holds_alternative<raft::VoteRequest>(message) ||
            std::holds_alternative<raft::VoteResponse>(message) ||
-           std::holds_alternative<peer::Report>(message);
+           std::holds_alternative<peer::Report>(message) ||
+           std::holds_alternative<peer::Rests>(message);
   }
   void send(Link link, peer::Frame& frame) {
     frame.sent_at = host_.store_now();

@@ -26,11 +26,11 @@ bool decode_message(BytesView bytes, cluster::GroupId& group, Message& message) 
   if (const auto* const describe = std::get_if<Describe>(&message)) {
     return describe->role.zone.size() <= cluster::zone_name_bytes;
   }
-  if (const auto* const report = std::get_if<Report>(&message)) {
-    return std::ranges::all_of(report->contacts, [](const Report::Contact& each) {
-      return each.group < cluster::group_count;
-    });
-  }
+  const auto is_group = [](cluster::GroupId id) { return id < cluster::group_count; };
+  if (const auto* const report = std::get_if<Report>(&message))
+    return std::ranges::all_of(report->contacts, is_group, &Report::Contact::group);
+  if (const auto* const rests = std::get_if<Rests>(&message))
+    return std::ranges::all_of(rests->groups, is_group, &Rests::Group::group);
   const auto* const prefer = std::get_if<PreferLeader>(&message);
   const auto is_lane = [](cluster::LaneId lane) { return lane < cluster::lane_count; };
   if (const auto* const restart = std::get_if<RestartLanes>(&message))

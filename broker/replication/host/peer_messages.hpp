@@ -173,12 +173,31 @@ struct SharingChunk {
   }
 };
 
+// ---- From format version 4 on.
+
+// Follows a Report, in place of its contacts for these groups. See raft::Group::on_rest().
+struct Rests {
+  struct Group {
+    cluster::GroupId group = 0;
+    cluster::raft::Position position;
+    template <class Archive>
+    void fields(Archive& a) {
+      a(group, position);
+    }
+  };
+  std::vector<Group> groups;
+  template <class Archive>
+  void fields(Archive& a) {
+    a(groups);
+  }
+};
+
 // A message's tag is its position in this list. Append only.
 using Message =
     std::variant<cluster::raft::VoteRequest, cluster::raft::VoteResponse, cluster::raft::Append,
                  cluster::raft::AppendResponse, cluster::raft::TimeoutNow, SnapshotChunk,
                  SnapshotAck, Admit, Describe, Remove, PreferLeader, Name, Report, RestartLanes,
-                 SharedPayload, PayloadMissing, SharingChunk>;
+                 SharedPayload, PayloadMissing, SharingChunk, Rests>;
 
 // The messages of all groups for one node.
 struct Frame {

@@ -37,6 +37,10 @@ struct Replica {
   bool must_apply() const {
     return deferrable() > applied() && (deferred.is_due || positions.deferred() < deferrable());
   }
+  // Returns false if a flush would find nothing to send, save or apply.
+  bool has_work() const {
+    return group.has_messages() || group.has_unsaved() || deferrable() > applied() || !work.empty();
+  }
 
   raft::Group group;
   StateMachine& machine;

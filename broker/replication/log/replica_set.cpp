@@ -38,6 +38,17 @@ void ReplicaSet::on_outcomes(const std::vector<storage::CommitOutcome>& outcomes
   for (const GroupId id : writer_.on_outcomes(outcomes)) touch(id);
 }
 
+void ReplicaSet::on_contacts(MemberNumber from, const std::vector<peer::Report::Contact>& contacts,
+                             Instant now) {
+  for (const peer::Report::Contact& each : contacts)
+    replicas_[each.group].group.on_contact(from, each.term, each.is_leader, now);
+}
+
+void ReplicaSet::on_rests(MemberNumber from, const peer::Rests& rests, Instant now) {
+  for (const peer::Rests::Group& each : rests.groups)
+    replicas_[each.group].group.on_rest(from, each.position, now);
+}
+
 void ReplicaSet::suspect(MemberNumber peer) {
   for (Replica& replica : replicas_) replica.group.suspect(peer, host_.now());
 }
@@ -69,14 +80,16 @@ void ReplicaSet::tick() {
   const Instant now = host_.now();
   const bool can_write = !is_stalled();
   for (GroupId id = 0; id < cluster::group_count; ++id) {
-    raft::Group& group = touch(id).group;
+    Replica& replica = replicas_[id];
+    raft::Group& group = replica.group;
     if (can_write) {
       group.tick(now);
-      step_down_if_blocked(replicas_[id], now);
+      step_down_if_blocked(replica, now);
     } else if (group.role() != raft::Group::Role::follower) {
       // A lane with one voter has no other node to go to.
       group.log().configuration().voters.size() > 1 ? group.step_down(now) : group.tick(now);
     }
+    if (replica.has_work()) touch(id);
   }
   ++ticks_;
   payloads_.tick();

@@ -1,8 +1,8 @@
 // broker/replication/log/replica_set.hpp
 //
 // ReplicaSet runs the Raft groups of a node: it gives them their messages and the time, sends their
-// output, and has it written. Only groups that had an input are looked at, so an idle lane costs
-// its heartbeats and nothing else.
+// output, and has it written. Only groups that had an input or have work are flushed, so an idle
+// lane costs a check of its timer and an item in each PeerReports message.
 //
 // No IO. Used on the replication thread. Owned by Replication.
 #pragma once
@@ -33,6 +33,10 @@ class ReplicaSet {
   PayloadExchange& payloads() { return payloads_; }
   bool admit(const raft::Append& append) { return writer_.admit(append); }
   void on_outcomes(const std::vector<storage::CommitOutcome>& outcomes);
+  // These three change only timers, so they touch no group.
+  void on_contacts(MemberNumber from, const std::vector<peer::Report::Contact>& contacts,
+                   Instant now);
+  void on_rests(MemberNumber from, const peer::Rests& rests, Instant now);
   void suspect(MemberNumber peer);
   void tick();
   // Sends the groups' output. Returns the groups that were touched since the last call.

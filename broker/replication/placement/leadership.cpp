@@ -36,6 +36,10 @@ bool Leadership::should_lead(GroupId id) const {
          (id == cluster::cluster_log || !lanes_.empty());
 }
 
+raft::Term Leadership::term_to_serve(GroupId id) const {
+  return should_lead(id) ? replicas_[id].group.term() : 0;
+}
+
 bool Leadership::is_quiet_since(std::uint64_t resignation) const {
   return std::ranges::all_of(peers_,
                              [&](const auto& each) { return each.second.seen >= resignation; });
@@ -45,7 +49,7 @@ void Leadership::update(const std::vector<GroupId>& touched) {
   std::vector<std::pair<GroupId, raft::Term>> prepared;
   for (const GroupId id : touched) {
     Own& own = own_[id];
-    const raft::Term term = should_lead(id) ? replicas_[id].group.term() : 0;
+    const raft::Term term = term_to_serve(id);
     if (own.term != 0 && own.term != term) resign(id);
     if (own.term != 0 || term == 0 || !is_quiet_since(own.resigned_at)) continue;
     own.term = term;
@@ -97,7 +101,9 @@ peer::Claim Leadership::claim_of(GroupId id) const {
 
 void Leadership::tick(bool has_majority) {
   for (GroupId id = 0; id < cluster::group_count; ++id) {
-    if (known_[id].leader != settings_.self() || !should_lead(id)) continue;
+    const raft::Term term = term_to_serve(id);
+    if (own_[id].term != term) replicas_.touch(id);  // For the next update().
+    if (known_[id].leader != settings_.self() || term == 0) continue;
     peer::Claim claim = claim_of(id);
     are_claims_changed_ = are_claims_changed_ || claim != known_[id].claim;
     known_[id].claim = std::move(claim);

@@ -68,6 +68,7 @@ class Leadership {
   };
 
   bool should_lead(GroupId id) const;
+  raft::Term term_to_serve(GroupId id) const;  // Returns 0 unless should_lead().
   bool is_quiet_since(std::uint64_t resignation) const;
   void promote(GroupId id);
   void resign(GroupId id);

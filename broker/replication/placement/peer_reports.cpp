@@ -30,7 +30,8 @@ void PeerReports::tick(const cluster::Directory& directory) {
   });
   if (settings_.planted != PlantedFault::ignore_cut_link) cuts_.update(directory, reports_, now);
   update_own(directory);
-  for (const MemberNumber peer : own_.reached) send(peer);
+  for (const MemberNumber peer : own_.reached)
+    send(peer, directory.supports(Feature::resting_groups));
 }
 
 void PeerReports::update_own(const cluster::Directory& directory) {
@@ -56,24 +57,35 @@ void PeerReports::update_own(const cluster::Directory& directory) {
   }
 }
 
-void PeerReports::send(MemberNumber to) {
+void PeerReports::send(MemberNumber to, bool may_rest) {
+  const Instant now = host_.now();
   peer::Report report = own_;
+  peer::Rests rests;
   for (GroupId id = 0; id < cluster::group_count && !own_.is_stalled; ++id) {
     const raft::Group& group = replicas_[id].group;
-    const bool leads_it =
-        std::ranges::count(group.followers(), to, &raft::FollowerProgress::node) != 0;
-    if (leads_it || group.leader() == to) report.contacts.push_back({id, group.term(), leads_it});
+    if (group.leader() != to) {
+      if (std::ranges::count(group.followers(), to, &raft::FollowerProgress::node) != 0)
+        report.contacts.push_back({id, group.term(), true});
+    } else if (const auto position = group.rests_at(now); position && may_rest) {
+      rests.groups.push_back({id, *position});
+    } else {
+      report.contacts.push_back({id, group.term(), false});
+    }
   }
   outbox_.add(to, cluster::cluster_log, std::move(report));
+  if (!rests.groups.empty()) outbox_.add(to, cluster::cluster_log, std::move(rests));
 }
 
 void PeerReports::on(MemberNumber from, peer::Report report) {
   const Instant now = host_.now();
-  for (const peer::Report::Contact& each : std::exchange(report.contacts, {})) {
-    replicas_.touch(each.group).group.on_contact(from, each.term, each.is_leader, now);
-  }
+  replicas_.on_contacts(from, std::exchange(report.contacts, {}), now);
   reports_[from] = std::move(report);
   received_at_[from] = now;
+}
+
+// Only a peer that is reached gets the reports that replace its heartbeats.
+void PeerReports::on(MemberNumber from, const peer::Rests& rests) {
+  if (peers_.reaches(from)) replicas_.on_rests(from, rests, host_.now());
 }
 
 const peer::Report* PeerReports::find(MemberNumber member) const {

@@ -2,7 +2,8 @@
 //
 // PeerReports exchanges each member's condition with its peers: its links, its disk, and the lanes
 // that it sees without a leader. Reports travel beside the entries, so they also keep the groups
-// from holding elections while heartbeats wait behind a large message.
+// from holding elections while heartbeats wait behind a large message. An idle group sends no
+// heartbeats at all while its followers report that they rest.
 //
 // No IO. Used on the replication thread. Owned by Replication. Silent below format version 3.
 #pragma once
@@ -31,6 +32,7 @@ class PeerReports {
   void set_shortage(std::uint8_t shortage);
   void tick(const cluster::Directory& directory);
   void on(MemberNumber from, peer::Report report);
+  void on(MemberNumber from, const peer::Rests& rests);
 
   // Returns null unless the member is this node, or is reachable and has reported recently.
   const peer::Report* find(MemberNumber member) const;
@@ -38,7 +40,7 @@ class PeerReports {
 
  private:
   void update_own(const cluster::Directory& directory);
-  void send(MemberNumber to);
+  void send(MemberNumber to, bool may_rest);
 
   ReplicationHost& host_;
   const ReplicationSettings& settings_;

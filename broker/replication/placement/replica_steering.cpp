@@ -39,15 +39,14 @@ void ReplicaSteering::tick(const cluster::Directory& directory) {
 }
 
 void ReplicaSteering::steer(GroupId id, const cluster::Directory& directory) {
-  raft::Group& group = replicas_.touch(id).group;
-  if (auto next = next_configuration(group, directory.groups[id].replicas)) {
-    group.change_configuration(std::move(*next), host_.now());
+  if (auto next = next_configuration(replicas_[id].group, directory.groups[id].replicas)) {
+    replicas_.touch(id).group.change_configuration(std::move(*next), host_.now());
     return;
   }
   // A lane that a witness leads is served by nobody, so it does not wait for its turn.
   if (transfer_load_ >= transfers_per_tick && !settings_.is_witness) return;
   if (const MemberNumber to = successor(id, directory)) {
-    group.transfer(to, host_.now());
+    replicas_.touch(id).group.transfer(to, host_.now());
     // A lane that this node could go on serving is in no hurry, and counts by its size.
     const bool can_stay = cluster::may_lead(directory, settings_.self()) &&
                           handicap(id, settings_.self(), directory) == 0;

@@ -38,7 +38,8 @@ std::vector<peer::Message> sample_messages() {
           peer::SharedPayload{"name", "bytes"},
           peer::PayloadMissing{"name"},
           peer::SharingChunk{{3, {2, 900}, sample_configuration(), 77, 1, true, "rows"},
-                             {{"name", "bytes"}}}};
+                             {{"name", "bytes"}}},
+          peer::Rests{{{256, {3, 900}}}}};
 }
 
 // The first block of a replica that has one entry.

@@ -123,6 +123,48 @@ TEST_CASE("raft: a stalled disk counts for no commit, though its node answers", 
   CHECK(cluster.commits(1));
 }
 
+TEST_CASE("raft: a follower gets no heartbeats while it reports that it rests", "[raft]") {
+  ScriptedCluster cluster;
+  int appends = 0;
+  cluster.drops_append = [&](Node to, const Append&) {
+    appends += to == 2 ? 1 : 0;
+    return false;
+  };
+  // Returns how many Appends node 2 has got in that many reports.
+  const auto report = [&](int times) {
+    appends = 0;
+    for (int i = 0; i < times; ++i) {
+      cluster.group(2).on_contact(1, cluster.group(1).term(), true, cluster.now());
+      if (const auto position = cluster.group(2).rests_at(cluster.now()))
+        cluster.group(1).on_rest(2, *position, cluster.now());
+      cluster.run(Millis{300});
+    }
+    return appends;
+  };
+  report(2);
+  REQUIRE(report(10) == 0);
+  CHECK(cluster.group(1).is_in_sync(2, cluster.now()));
+
+  SECTION("it learns of a commit at once") {
+    const Index index = cluster.propose(1);
+    cluster.run(Millis{300});
+    CHECK(cluster.group(2).commit() == index);
+  }
+  SECTION("a restart has lost its commit index") {
+    cluster.restart(2);
+    CHECK(report(4) != 0);
+    CHECK(cluster.group(2).commit() == cluster.group(1).commit());
+  }
+  SECTION("an erased copy is refilled") {
+    cluster.erase(2);
+    report(10);
+    CHECK(cluster.snapshots_installed == 1);
+  }
+  SECTION("heartbeats replace the reports before an election starts") {
+    CHECK_FALSE(cluster.run_until([&] { return cluster.group(2).leader() != 1; }, Seconds{5}));
+  }
+}
+
 TEST_CASE("raft: a heartbeat commits only entries that are known to match", "[raft]") {
   ScriptedCluster cluster;
   Group& group = cluster.group(1);
