@@ -22,7 +22,8 @@ void LeaderChange::apply() {
   for (const auto& connection : context_.connections) {
     Connection& c = *connection;
     const bool has_started = before_.is_starting && !settings.cluster.is_starting;
-    if (has_started ||
+    const bool has_caught_up = before_.is_late && !settings.cluster.is_late;  // QoS 0 may pass.
+    if (has_started || has_caught_up ||
         (settings.cluster.can_publish() && c.subscriptions.pending_subscribes == 0)) {
       c.reading.unblock(ReadBlock::packet_order);
     }
