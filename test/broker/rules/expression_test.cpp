@@ -226,7 +226,9 @@ TEST_CASE("An expression that is wrong is refused at its place", "[expression]")
       {"speed and", "9: expected a value here, at the end"},
       {"speed > and", "8: expected a value, not and"},
       {"sped(3)", "0: there is no function sped()"},
-      {"hour(1, 'KST')", "0: 'KST' is not a valid time zone: use an offset such as '+09:00'"},
+      {"hour(1, 'KST')",
+       "0: 'KST' is not a valid time zone: use a name such as 'Asia/Seoul', or an offset such as "
+       "'+09:00'"},
       {"lookup(\"vehicle\")", "0: write lookup('COLUMN'): double quotes name a field"},
       {"property('topic_alias')", "0: cannot read the property topic_alias here"},
       {"1 + lower()", "4: write lower(TEXT)"},
