@@ -12,5 +12,14 @@ function App() {
   return current ? <Shell session={current} /> : <Login />;
 }
 
+// A double click is one action. Its second click could hit a row that the first has moved there.
+function ignoreRepeatedClick(event: MouseEvent): void {
+  const button = event.target instanceof Element ? event.target.closest("button") : null;
+  if (event.detail < 2 || !button || button.closest("[data-repeats]")) return;
+  event.preventDefault();
+  event.stopPropagation();
+}
+
+document.addEventListener("click", ignoreRepeatedClick, true);
 const root = document.getElementById("app");
 if (root) render(<App />, root);

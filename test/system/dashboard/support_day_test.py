@@ -109,17 +109,52 @@ def test_input_and_pages_outlast_a_visit_elsewhere(site, open_tab):
     page.get_by_role("link", name="car-55").wait_for()
     tab.go("alert")
     tab.button("Save alert").click()
+    expect(tab.card("Definition")).to_contain_text("No device has the field 'door'")
+    assert site.api("GET", "/v1/alerts/ajar")[0] == 404
+    tab.button("Save alert").click()
     expect(page.get_by_role("status").filter(has_text="Saved")).to_contain_text("write 'open'")
     tab.go("alert")
     expect(page.get_by_role("textbox", name="Name")).to_have_value("")
+
+
+def test_an_edit_keeps_what_a_colleague_has_changed_meanwhile(site, open_tab):
+    assert site.api("PUT", "/v1/alerts/far", {"when": "km > 5000"})[0] == 201
+    tab = open_tab(site).log_in()
+    page = tab.go("alert/far")
+    tab.fill(Clear="km < 10")
+    assert site.api("PUT", "/v1/alerts/far", {"when": "km > 5000", "match": "car-1*"})[0] == 200
+    tab.button("Save alert").click()
+    page.wait_for_url("**/alerts")
+    assert {"match": "car-1*", "clear": "km < 10"}.items() <= site.get("/v1/alerts/far").items()
+
+
+def test_a_double_click_sends_once_and_an_old_open_command_is_shown(site, open_tab):
+    send_command(site, "car-01", "oldest", expires_s=3600)
+    for number in range(31):
+        send_command(site, "car-01", f"newer-{number}")
+    tab = open_tab(site).log_in("commander")
+    page = tab.go("fleet/car-01")
+    expect(tab.card("Commands").get_by_title("oldest")).to_be_visible()
+    tab.fill(Command="honk ")
+    tab.button("Send").hover()
+    for count in 1, 2:  # The first click has had its effect before the second.
+        page.mouse.down(click_count=count)
+        page.mouse.up(click_count=count)
+        expect(page.locator("li.command")).to_have_count(33)
+        expect(tab.button("Send")).to_be_enabled()
+    tab.fill(Command="last")
+    tab.button("Send").click()
+    expect(page.locator("li.command").first).to_contain_text("last")
+    names = [each["name"] for each in site.get("/v1/devices/car-01/commands")["commands"]]
+    assert names[32:] == ["honk", "last"]
 
 
 def test_an_admin_grants_access_and_reads_the_audit(site, open_tab, join):
     tab = open_tab(site).log_in()
     page = tab.go("access")
     tab.button("New token").click()
-    tab.fill(Name="desk", Only_the_devices="car-5*")
-    tab.confirm("Save")
+    tab.fill(Name="desk", Only_the_devices="car-5* ")
+    page.keyboard.press("Enter")
     desk = ApiClient(site, page.locator("pre").inner_text())
     assert desk.get("/v1/identity").expect()["devices"] == "car-5*"
     tab.button("New user").click()

@@ -122,7 +122,7 @@ export function VehicleMap(props: Props): VNode {
         aria-label={`Map of ${contents.filter(Boolean).join(", ")}`}
       />
       <canvas ref={canvas} />
-      <div class="map-tools">
+      <div class="map-tools" data-repeats>
         <button type="button" aria-label="Zoom in" onClick={() => view?.map.zoomIn()}>
           <Icon name="plus" />
         </button>

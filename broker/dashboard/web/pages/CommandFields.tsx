@@ -73,7 +73,8 @@ export function useCommandDraft(expires_s: string, models?: Map<string, Command>
   const json = (id?: string) => {
     settle();
     const { name, group, payload } = values;
-    const fields = { id, name, expires_s: Number(values.expires_s), group: group || undefined };
+    const expires_s = Number(values.expires_s);
+    const fields = { id, name: name.trim(), expires_s, group: group.trim() || undefined };
     return commandJson({ ...fields, guard: guardOf(values) }, payload);
   };
   return { values, rename, settle, edit, json };

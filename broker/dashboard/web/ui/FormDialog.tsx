@@ -33,12 +33,16 @@ function Dialog({ title, inputs, initial, save, onClose }: Props & { onClose: ()
     ),
   );
   const isIncomplete = inputs.some(({ key, isRequired }) => isRequired && !values[key]);
+  const valueOf = ({ key, type }: Input): [string, string] => {
+    const text = values[key] ?? "";
+    return [key, type === "password" ? text : text.trim()];
+  };
   return (
     <ConfirmDialog
       title={title}
       verb="Save"
       isIncomplete={isIncomplete}
-      work={() => save(values)}
+      work={() => save(Object.fromEntries(inputs.map(valueOf)))}
       onClose={onClose}
     >
       <div class="stack">

@@ -79,11 +79,18 @@ export function ConfirmDialog(props: Confirmation & { onClose: () => void }): VN
   useLayoutEffect(() => dialog.current?.showModal(), []);
   const close = () => dialog.current?.close();
   const confirm = () => action.run(() => props.work().then(close));
+  const onKeyDown = (event: KeyboardEvent) => {
+    if (event.key !== "Enter" || !(event.target instanceof HTMLInputElement)) return;
+    event.preventDefault();
+    if (!props.isIncomplete && !event.isComposing) confirm();
+  };
   return (
     <dialog ref={dialog} onClose={props.onClose} aria-label={props.title}>
       <div class="stack">
         <h2>{props.title}</h2>
-        <div onInput={action.clear}>{props.children}</div>
+        <div onInput={action.clear} onKeyDown={onKeyDown}>
+          {props.children}
+        </div>
         <Failure error={action.error} />
         <div class="row end">
           <button type="button" onClick={close}>
@@ -130,7 +137,7 @@ export function usePager(
     const back = () => setState(() => ({ key, trail: trail.slice(0, -1) }));
     const on = () => next && setState(() => ({ key, trail: [...trail, next] }));
     return (
-      <div class="pager row end">
+      <div class="pager row end" data-repeats>
         <span class="muted">Page {trail.length + 1}</span>
         <button type="button" disabled={trail.length === 0} onClick={back}>
           Previous

@@ -8,6 +8,7 @@ import {
   withOptions,
   type Definition,
 } from "../../api/definitions";
+import { useDoubts } from "../../api/doubts";
 import { useAction, useDraft, usePoll } from "../../api/hooks";
 import { may } from "../../api/session";
 import { forgetDrafts } from "../../drafts";
@@ -29,8 +30,17 @@ function Editor({ kind, original }: { kind: Kind; original?: Definition }) {
   const { run, clear, busy, error } = useAction();
   // An error is about the input as it was.
   useEffect(() => clear(), [clear, values]);
+  const checkNames = useDoubts("Save");
+  // A colleague may have changed other options since the page was loaded.
+  const update = async (loaded: Definition) => {
+    const current = (await listDefinitions(kind.collection)).find((each) => each.name === name);
+    const edits = Object.entries(options).filter(([key, text]) => text !== linesOf(loaded[key]));
+    const edited = withOptions(current ?? loaded, Object.fromEntries(edits));
+    await call("PUT", path([kind.collection, name]), edited);
+  };
   const save = async () => {
-    if (original) await call("PUT", path([kind.collection, name]), definition);
+    await checkNames(values.when, values.clear, values.begin, values.end);
+    if (original) await update(original);
     else await createDefinition(kind.collection, name, definition);
     forgetDrafts();
     navigate("alerts");

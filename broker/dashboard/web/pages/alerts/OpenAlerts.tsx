@@ -63,7 +63,7 @@ export function OpenAlerts(props: {
     if (acknowledged_at) {
       return (
         <span class="name muted">
-          <Time at={acknowledged_at} /> by {acknowledged_by?.replace(/^\w+:/, "")}
+          <Time at={acknowledged_at} /> by {acknowledged_by?.replace(/^\w+:(?!\d+$)/, "")}
         </span>
       );
     }

@@ -2,6 +2,7 @@ import type { VNode } from "preact";
 import { useRef } from "preact/hooks";
 import { call, get, path } from "../../api/client";
 import { FINAL_STATES, newId } from "../../api/commands";
+import { useDoubts } from "../../api/doubts";
 import { useAction, usePoll } from "../../api/hooks";
 import { may, session } from "../../api/session";
 import type { Command } from "../../api/types";
@@ -14,7 +15,7 @@ const SHOWN_MAX = 30;
 const USUAL_NAMES = ["unlock", "lock", "honk"];
 
 interface History {
-  /** Newest first. */
+  /** Newest first: the newest SHOWN_MAX, and all older ones that are open. */
   shown: Command[];
   /** By name: the newest command with a guard, or the newest of all if none has one. */
   models: Map<string, Command>;
@@ -104,12 +105,21 @@ function SendForm(props: { id: string; history?: History; onSent: () => void }) 
   };
   // After an error the command may have been stored, so the same input keeps its id.
   const attempt = useRef({ input: "", id: "" });
+  const checkNames = useDoubts("Send");
   const send = async () => {
     const input = draft.json();
-    if (attempt.current.input !== input) attempt.current = { input, id: newId() };
-    await call("POST", path(["devices", props.id, "commands"]), draft.json(attempt.current.id));
+    await checkNames(draft.values.condition);
+    const isRepeat = attempt.current.input === input;
+    if (!isRepeat) attempt.current = { input, id: newId() };
+    const url = path(["devices", props.id, "commands"]);
+    const command = await call<Command>("POST", url, draft.json(attempt.current.id));
     attempt.current.input = "";
     props.onSent();
+    if (isRepeat && !isOpen(command)) {
+      throw new Error(
+        `The earlier attempt was stored, and has ended as ${command.state}. Press Send for a new command.`,
+      );
+    }
   };
   return (
     <div class="body divided">
@@ -141,7 +151,8 @@ function SendForm(props: { id: string; history?: History; onSent: () => void }) 
 
 /** After the first call it asks only for the time of the commands that are shown. */
 async function loadCommands(id: string, known?: History): Promise<History> {
-  const since = known?.shown.length === SHOWN_MAX ? known.shown.at(-1)?.created_at : undefined;
+  const since =
+    known && known.shown.length >= SHOWN_MAX ? known.shown.at(-1)?.created_at : undefined;
   const url = (query = {}) => path(["devices", id, "commands"], query);
   type Page = { commands: Command[]; next?: string | null };
   let page = await get<Page>(url({ since }));
@@ -150,7 +161,8 @@ async function loadCommands(id: string, known?: History): Promise<History> {
   for (const each of page.commands) {
     if (each.guard || !models.get(each.name)?.guard) models.set(each.name, each);
   }
-  return { shown: page.commands.slice(-SHOWN_MAX).reverse(), models };
+  const shown = page.commands.reverse().filter((each, age) => age < SHOWN_MAX || isOpen(each));
+  return { shown, models };
 }
 
 export function DeviceCommands({ id }: { id: string }): VNode {
@@ -179,6 +191,9 @@ export function DeviceCommands({ id }: { id: string }): VNode {
               {list.map((command) => (
                 <Timeline key={command.id} command={command} cancel={() => cancel(command)} />
               ))}
+              {list.length >= SHOWN_MAX && (
+                <li class="pager muted">Older commands that have ended are not shown.</li>
+              )}
             </ul>
           )
         }

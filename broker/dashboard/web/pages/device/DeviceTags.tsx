@@ -15,7 +15,8 @@ export function DeviceTags({ id }: { id: string }): VNode {
   // A patch of one key leaves alone what others have changed meanwhile.
   const patch = (key: string, value: string | null) =>
     call("PATCH", url, { tags: { [key]: value } }).then(loaded.reload);
-  const save = () => patch(values.key.trim(), values.value).then(() => set({ key: "", value: "" }));
+  const save = () =>
+    patch(values.key.trim(), values.value.trim()).then(() => set({ key: "", value: "" }));
   return (
     <Card title="Tags" flush>
       <When of={loaded}>

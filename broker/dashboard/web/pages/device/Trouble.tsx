@@ -46,9 +46,11 @@ export function LastRefusal({ id, device }: { id: string; device?: Device }): VN
 }
 
 export function NearDevices({ id }: { id: string }): VNode | null {
-  const url = useHasFormat4() ? path("devices", { near: id, limit: 5 }) : null;
-  const devices = useHint<{ devices: Device[] }>(url, Infinity)?.devices;
-  if (!devices?.length) return null;
+  const url = useHasFormat4() ? path("devices", { near: id, limit: 500 }) : null;
+  const near = useHint<{ devices: Device[] }>(url, Infinity)?.devices ?? [];
+  const inOtherCase = near.filter((each) => each.id.toLowerCase() === id.toLowerCase());
+  const devices = inOtherCase.length > 0 ? inOtherCase : near.slice(0, 5);
+  if (devices.length === 0) return null;
   return (
     <div class="card body row">
       Did you mean
