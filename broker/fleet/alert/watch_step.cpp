@@ -106,7 +106,8 @@ bool WatchStep::is_retired(std::uint64_t definition, const Bytes& name) const {
   return is_retired(definition) && std::ranges::count(context_.set.unloaded(), name) == 0;
 }
 
-// An open alert survives a change of its definition if the new one would raise it too.
+// An open alert survives a change of its definition unless the new condition is false. One that is
+// unknown, as with a misspelt field, clears nothing.
 void WatchStep::retire_alerts(DefinitionStep& step) {
   for (OpenAlert& alert : watch_.alerts.open) {
     if (!is_retired(alert.definition, alert.name)) continue;
@@ -115,7 +116,7 @@ void WatchStep::retire_alerts(DefinitionStep& step) {
     if (next != nullptr && alert.is_silence == next->is_silence_alert()) {
       step.select(*next);
       const bool has_signal = !next->value || reading_.field(next->value_inputs.front()).at != 0;
-      if (has_signal && (!next->on || step.test(next->on) == true)) {
+      if (has_signal && (!next->on || step.test(next->on) != false)) {
         alert.definition = next->id;
         continue;
       }
