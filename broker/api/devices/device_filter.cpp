@@ -29,6 +29,19 @@ bool differs_by_slip(BytesView first, BytesView second) {
                                                first[0] == second[1] && first[1] == second[0]);
 }
 
+// Plates are written with and without spaces and hyphens. Also lowers ASCII and Latin-1 letters.
+Bytes search_form(BytesView text) {
+  Bytes form;
+  for (const char each : text) {
+    const auto byte = static_cast<unsigned char>(each);
+    const bool is_upper_latin =
+        form.ends_with('\xc3') && byte >= 0x80 && byte < 0x9f && byte != 0x97;
+    if (each != ' ' && each != '-')
+      form += is_upper_latin ? static_cast<char>(byte + 0x20) : lower_letter(each);
+  }
+  return form;
+}
+
 }  // namespace
 
 bool contains_in_any_case(BytesView text, BytesView part) {
@@ -41,7 +54,9 @@ bool DeviceFilter::matches(const ShardCore& core, const DeviceTable& devices,
   const Bytes* const tags_row = devices.find({DeviceRowKind::tags, device});
   if (!near.empty() && !differs_by_slip(near, device)) return false;
   const DeviceTags own = decode_tags(tags.empty() && part.empty() ? nullptr : tags_row);
-  const auto has_part = [this](BytesView text) { return contains_in_any_case(text, part); };
+  const auto has_part = [this](BytesView text) {
+    return part.empty() || search_form(text).find(part) != Bytes::npos;
+  };
   if (!has_part(device) && std::ranges::none_of(own.tags, has_part, &DeviceTag::value))
     return false;
   for (const auto& [key, wanted] : tags) {
@@ -66,9 +81,9 @@ Result<DeviceFilter> parse_device_filter(BytesView target) {
     filter.tags.push_back(std::move(*tag));
   }
   if (const auto checked = check_tags(filter.tags); !checked) return checked.error();
-  filter.part = text_parameter(parsed->query, "find");
-  if (filter.part.size() > search_bytes_max)
-    return Error{Errc::invalid, "find can have at most 64 bytes"};
+  const Bytes find = text_parameter(parsed->query, "find");
+  if (find.size() > search_bytes_max) return Error{Errc::invalid, "find can have at most 64 bytes"};
+  filter.part = search_form(find);
   filter.near = text_parameter(parsed->query, "near");
   const Bytes where = text_parameter(parsed->query, "where");
   if (where.empty()) return filter;

@@ -16,7 +16,7 @@ struct DeviceFilter {
   std::vector<DeviceTag>
       tags;  // All must be equal. An empty value selects devices without the tag.
   std::optional<StateCondition> condition;
-  Bytes part;  // Of the id or of a tag's value.
+  Bytes part;  // Of the id or of a tag's value; in lower case, without spaces and hyphens.
   Bytes near;  // An id with a slip of typing.
 
   bool selects_all() const { return tags.empty() && !condition && part.empty() && near.empty(); }

@@ -1,10 +1,12 @@
 // broker/api/devices/unknown_names.hpp
 //
 // Finds the fields and tags that a condition names and no device has. Such a name is null on every
-// device, so a misspelt `stauts != 'rented'` selects the whole fleet.
+// device, so a misspelt `stauts != 'rented'` selects the whole fleet. So does `status != 'Rented'`,
+// and therefore it also finds the strings that a condition excludes and no device has.
 //
-// A name is identified by its place: the condition's paths come first, then its tags. The search
-// asks one lane after another, and ends as soon as each name was seen on some device.
+// Each is identified by its place: the condition's paths come first, then its tags, then those
+// strings. The search asks one lane after another, and ends as soon as each was seen on some
+// device.
 #pragma once
 
 #include <set>

@@ -1,6 +1,7 @@
 """A slip in a configuration or on the command line gets a warning that names the remedy."""
 
 import json
+import re
 import subprocess
 
 import pytest
@@ -95,16 +96,51 @@ def site(start_broker):
         ("retained list cars/*", "* is no wildcard"),
         ("cmd send car-0001 lock --timeout 1s", "ignored without --wait"),
         ("nodes --force", "ignored"),
+        ("alert set far --when lta>60", "when: no device has the field 'lta'"),
+        ("cmd send car-0001 lock --guard tag('plate')!='67ha3421'", "has the text '67ha3421'"),
+        ("devices list --tag plaet=67HA3421", "--tag: no device has the tag 'plaet'"),
+        ("devices tags van-0002 --replace", "removed: plate=67HA3421"),
+        ("token create desk --role viewer --devices car-1,car-2", "one pattern"),
     ],
 )
 def test_naru_warns_of_a_slip(site, words, warning):
     assert warning in run_naru(site, *words.split()).stderr
 
 
+def test_an_id_in_another_case_is_suggested_alone(site):
+    for number in range(10):
+        report(site, f"car-00{number}2", speed=0)
+    assert "did you mean 'car-0092'?" in run_naru(site, "devices", "show", "CAR-0092").stderr
+
+
+def test_a_misspelt_condition_clears_no_alert(site):
+    report(site, "car-0001", km=9)
+    assert site.api("PUT", "/v1/alerts/far", {"when": "km > 1"})[0] == 201
+    report(site, "car-0001", km=10)
+    for when, count in ("mk > 2", 1), ("km > 2", 1), ("km > 20", 0):
+        assert site.api("PUT", "/v1/alerts/far", {"when": when})[0] == 200
+        report(site, "car-0001", speed=count)
+        assert len(site.get("/v1/open-alerts")["alerts"]) == count, when
+    assert len(site.records("alerts")) == 2
+
+
+def test_a_command_with_an_unknown_outcome_names_its_id(site):
+    site.kill9()
+    failed = run_naru(site, "cmd", "send", "car-0001", "unlock")
+    words = "cmd", "send", "car-0001", "unlock", "--id", re.search(r"--id (\w+)", failed.stderr)[1]
+    site.start()
+    assert run_naru(site, *words).stdout == run_naru(site, *words).stdout
+    assert len(run_naru(site, "cmd", "list", "car-0001", "--open").stdout.splitlines()) == 1
+    assert run_naru(site, "cmd", "cancel", "car-0001", words[-1]).returncode == 0
+    assert run_naru(site, "cmd", "list", "car-0001", "--open").stdout == ""
+
+
 def test_a_device_is_found_by_a_part_of_a_tag(site):
     listed = json.loads(run_naru(site, "--json", "devices", "list", "--find", "ha34").stdout)
     assert [each["id"] for each in listed] == ["van-0002"]
-    for query in "find=3421", "find=VAN", "tag=plate=67HA3421", "where=tag('plate')>'1'":
+    assert run_naru(site, "devices", "tags", "van-0002", "old=M\u00dc-X 1").returncode == 0
+    assert len(site.get("/v1/devices?find=m%C3%BC%20x1")["devices"]) == 1
+    for query in "find=ha-3421", "find=VAN", "tag=plate=67HA3421", "where=tag('plate')>'1'":
         assert [each["id"] for each in site.get(f"/v1/positions?{query}")["positions"]] == [
             "van-0002"
         ]

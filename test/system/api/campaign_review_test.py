@@ -37,6 +37,11 @@ def test_each_name_that_no_device_has_gets_a_warning(site):
     for fields, expected in [
             ({"where": "status != 'rented' or tag('depot') = 'x' or tyres[0].bar < 1"}, []),
             ({"where": "gps is null or gps.fix"}, []),
+            ({"where": "status != 'Rented' and not ('north' = tag('depot') or gps.fix = 'false')"},
+             ["where: no device has the text 'Rented' in the field 'status'",
+              "where: no device has the text 'false' in the field 'gps.fix'"]),
+            ({"where": "tag('depot') not in ('north', 'suoth')"},
+             ["where: no device has the text 'suoth' in the tag 'depot'"]),
             ({"where": SLIP}, ["where: no device has the field 'stauts'"]),
             ({"where": 'status != "rented"'}, ["where: no device has the field 'rented'"]),
             ({"where": "gps.fxi is null and tag('dpot') is null"},

@@ -5,6 +5,8 @@
 
 #include <CLI/CLI.hpp>
 
+#include "broker/text/digest.hpp"
+#include "broker/text/hex.hpp"
 #include "broker/text/utf8.hpp"
 #include "storage/base/clock.hpp"
 #include "tools/naru/cli/absence.hpp"
@@ -137,6 +139,29 @@ Result<Json> command_body(const SendOptions& options, Millis expires) {
   return body;
 }
 
+// The id is chosen here, so that a command whose outcome is unknown can be repeated safely.
+Result<Json> post_command(ControlClient& broker, const SendOptions& options, Json body) {
+  warn_if_unknown_device(broker, options.device);
+  if (warn_of_unknown_names(broker, "guard", options.guard)) {
+    const auto meant =
+        options.campaign.confirmation.require("the guard may not work as it is meant to");
+    if (!meant) return meant.error();
+  }
+  const std::string id =
+      options.id.empty() ? broker::encode_hex(broker::random_bytes(8)) : options.id;
+  body["id"] = id;
+  auto command = broker.call(
+      {.method = "POST", .path = commands_path(options.device), .body = json_text(body)});
+  if (command) return command;
+  Error error = command.error();
+  if (error.code == Errc::busy || error.code == Errc::io || error.code == Errc::unavailable) {
+    error.text += "\nIf the broker has stored the command, it can still run. `naru cmd list " +
+                  printable(options.device) + " --open` shows that. Repeat it only with --id " +
+                  printable(id) + ", which makes no second command.";
+  }
+  return error;
+}
+
 Outcome run_send(const Invocation& invocation, const SendOptions& options) {
   const auto expires = parse_duration(options.expires);
   if (!expires) return expires.error();
@@ -146,7 +171,7 @@ Outcome run_send(const Invocation& invocation, const SendOptions& options) {
   const auto timeout = options.timeout.empty() ? Result<Millis>{*expires + expiry_grace}
                                                : parse_duration(options.timeout);
   if (!timeout) return timeout.error();
-  const auto body = command_body(options, *expires);
+  auto body = command_body(options, *expires);
   if (!body) return body.error();
   if (!options.campaign.is_campaign() && options.campaign.has_campaign_flags()) {
     return Error{Errc::invalid,
@@ -161,9 +186,7 @@ Outcome run_send(const Invocation& invocation, const SendOptions& options) {
                           {options.device, *body, options.wait, invocation.json,
                            options.timeout.empty() ? Instant::never() : deadline});
   }
-  warn_if_unknown_device(*broker, options.device);
-  const auto command = broker->call(
-      {.method = "POST", .path = commands_path(options.device), .body = json_text(*body)});
+  const auto command = post_command(*broker, options, std::move(*body));
   if (!command) return command.error();
   const bool json = invocation.json;
   if (options.wait) return follow_command(*broker, *command, deadline, json);
@@ -179,9 +202,16 @@ Outcome run_list(const Invocation& invocation, const CommandOptions& options) {
   if (!broker) return broker.error();
   if (options.device.empty())
     return list_by_sender(*broker, options.by, options.is_open_only, invocation.json);
-  const auto commands = broker->get(commands_path(options.device));
+  auto commands = broker->get(commands_path(options.device));
   if (commands && find_member(*commands, "commands").empty())
     suggest_device(*broker, options.device);
+  if (commands && options.is_open_only) {
+    Json open = Json::array();
+    for (const Json& each : find_member(*commands, "commands")) {
+      if (!is_end(text_of(each, "state"))) open.push_back(each);
+    }
+    (*commands)["commands"] = std::move(open);
+  }
   return print_list_in(commands, "commands",
                        {{"ID", "id"},
                         {"NAME", "name"},
@@ -281,9 +311,8 @@ void add_list(CLI::App& parent, Invocation& invocation) {
   list->footer("Example: naru cmd list car-0001");
   CLI::Option* const device =
       list->add_option("device", options->device, "The device's client id")->check(refuse_empty);
-  CLI::Option* const sender = add_sender_options(*list, options->by)->excludes(device);
-  list->add_flag("--open", options->is_open_only, "List only the commands that have not ended")
-      ->needs(sender);
+  add_sender_options(*list, options->by)->excludes(device);
+  list->add_flag("--open", options->is_open_only, "List only the commands that have not ended");
   list->callback([&invocation, options] {
     invocation.run = [&invocation, options] { return run_list(invocation, *options); };
   });

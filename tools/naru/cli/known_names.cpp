@@ -1,6 +1,7 @@
 // tools/naru/cli/known_names.cpp
 #include "tools/naru/cli/known_names.hpp"
 
+#include "broker/text/ascii_case.hpp"
 #include "storage/base/options.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/pages.hpp"
@@ -26,19 +27,41 @@ void warn_if_unknown_device(ControlClient& broker, const std::string& device) {
   suggest_device(broker, device);
 }
 
+bool warn_of_unknown_names(ControlClient& broker, const std::string& subject,
+                           const std::string& condition) {
+  if (condition.empty()) return false;
+  const auto fleet = broker.get("/v1/devices?limit=1");
+  if (!fleet || find_member(*fleet, "devices").empty()) return false;
+  // The prefix keeps the list short, and does not limit the check.
+  const auto checked = broker.get("/v1/devices?check_names=true&limit=1&prefix=%7F&where=" +
+                                  percent_encode(condition));
+  const Json warnings = checked ? find_member(*checked, "warnings") : Json{};
+  for (const Json& each : warnings) {
+    const std::string text = cell(each);
+    print_error(subject + text.substr(std::min(text.find(':'), text.size())));
+  }
+  return !warnings.empty();
+}
+
 void suggest_device(ControlClient& broker, const std::string& device) {
+  constexpr std::size_t shown_max = 4;
   const std::string word = percent_encode(device);
   for (const char* const search : {"near", "find"}) {
     const auto found =
         collect_pages(broker, {.path = std::string{"/v1/devices?"} + search + "=" + word + "&",
                                .name = "devices",
-                               .limit = 4});
+                               .limit = 500});
     if (!found) return;
+    std::vector<std::string_view> names = names_in(*found, "id");
+    if (std::ranges::count(names, device) != 0) return;
+    const auto in_other_case = std::ranges::find_if(names, [&](std::string_view id) {
+      return std::ranges::equal(id, device, {}, broker::lower_letter, broker::lower_letter);
+    });
+    if (in_other_case != names.end()) names = {*in_other_case};
+    names.resize(std::min(names.size(), shown_max));
     std::string ids;
-    for (const std::string_view id : names_in(*found, "id")) {
-      if (id == device) return;
+    for (const std::string_view id : names)
       ids.append(ids.empty() ? "" : " or ").append(in_quotes(id));
-    }
     if (!ids.empty()) return print_error("did you mean " + ids + "?");
   }
 }

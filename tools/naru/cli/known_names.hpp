@@ -15,6 +15,10 @@ void warn_if_unknown_device(ControlClient& broker, const std::string& device);
 // `collection` is "alerts" or "trips".
 void warn_if_undefined(ControlClient& broker, const std::string& collection,
                        const std::string& name);
+// Warns of the fields, tags and excluded strings of a condition that no device has. Returns true if
+// it has warned. `subject` starts each warning. A fleet without devices causes none.
+bool warn_of_unknown_names(ControlClient& broker, const std::string& subject,
+                           const std::string& condition);
 // Prints the known id that is nearest to an unknown one, if there is one.
 void suggest_device(ControlClient& broker, const std::string& device);
 // Returns a sentence about the client's last refused connection, or an empty string.

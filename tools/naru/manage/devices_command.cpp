@@ -43,6 +43,10 @@ Outcome list_devices(ControlClient& broker, bool json, const DevicesOptions& opt
   const bool selects = !options.tags.empty() || !options.where.empty();
   if (selects && !devices->empty() && !devices->front().contains("tags"))
     return Error{Errc::refused, "this broker ignores --tag and --where; upgrade it"};
+  for (const std::string& tag : options.tags) {
+    const std::string key = tag.substr(0, tag.find('='));
+    if (devices->empty()) warn_of_unknown_names(broker, "--tag", "tag('" + key + "') is null");
+  }
   std::vector<Column> columns{{"DEVICE", "id"},           {"CONNECTED", "connected"},
                               {"LAST SEEN", "last_seen"}, {"REASON", "disconnect_reason"},
                               {"ADDRESS", "address"},     {"IDENTITY", "identity"},

@@ -22,15 +22,24 @@ struct TagsOptions {
 
 Outcome run_tags(ControlClient& broker, bool json, const TagsOptions& options) {
   ControlClient::Request request{.path = "/v1/devices/" + percent_encode(options.device) + "/tags"};
+  std::string dropped;
   if (options.replaces || !options.tags.empty()) {
     const auto tags = parse_tag_arguments(options.tags);
     if (!tags) return tags.error();
     warn_if_unknown_device(broker, options.device);
+    const auto before = options.replaces ? broker.get(request.path) : Result<Json>{Json{}};
+    if (!before) return before.error();
+    const Json old_tags = find_member(*before, "tags");
+    for (const auto& [key, value] : old_tags.items()) {
+      if (!tags->contains(key))
+        dropped.append(" ").append(printable(key)).append("=").append(cell(value));
+    }
     request.method = options.replaces ? "PUT" : "PATCH";
     request.body = json_text(Json{{"tags", *tags}});
   }
   const auto answer = broker.call(request);
   if (!answer) return answer.error();
+  if (!dropped.empty()) print_error("removed:" + dropped);
   if (request.body.empty() && answer->at("tags").empty()) suggest_device(broker, options.device);
   if (json) {
     print_json(*answer);

@@ -46,6 +46,10 @@ Outcome create_token(ControlClient& broker, bool json, const TokenOptions& optio
                                   .body = json_text(body),
                                   .limit = cluster_change_time});
   if (!token) return token.error();
+  if (options.devices.find_first_of(", ") != std::string::npos)
+    print_error("--devices is one pattern, and its commas and spaces are a part of the ids");
+  if (options.commands.find(' ') != std::string::npos)
+    print_error("--commands separates names by commas, and its spaces are a part of the names");
   if (json) {
     print_json(*token);
   } else if (options.aws) {
