@@ -39,7 +39,10 @@ function Editor({ kind, original }: { kind: Kind; original?: Definition }) {
     await call("PUT", path([kind.collection, name]), edited);
   };
   const save = async () => {
-    await checkNames(values.when, values.clear, values.begin, values.end);
+    const edited = ["when", "clear", "begin", "end"].filter(
+      (key) => values[key] !== original?.[key],
+    );
+    await checkNames(...edited.map((key) => values[key]));
     if (original) await update(original);
     else await createDefinition(kind.collection, name, definition);
     forgetDrafts();
