@@ -104,7 +104,7 @@ struct ZoneVisit {
 
 struct AlertState : AlertRow {
   std::vector<ZoneVisit> visits;
-
+  // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): the base is the stored part.
   bool empty() const { return AlertRow::empty() && visits.empty(); }
   template <class Archive>
   void fields(Archive& a) {
@@ -177,7 +177,7 @@ struct Parking {
 
 struct TripState : TripRow {
   std::vector<Parking> parked;
-
+  // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): the base is the stored part.
   bool empty() const { return TripRow::empty() && parked.empty(); }
   template <class Archive>
   void fields(Archive& a) {
