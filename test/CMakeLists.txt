@@ -95,6 +95,11 @@ add_executable(naru_relay bench/relay.cpp)
 add_executable(naru_fleet_load bench/fleet_load.cpp)
 target_link_libraries(naru_fleet_load PRIVATE storage_base OpenSSL::SSL)
 
+# What bench/counts.py preloads into the nodes.
+add_library(naru_call_counter MODULE EXCLUDE_FROM_ALL bench/call_counter.cpp)
+set_target_properties(naru_call_counter PROPERTIES PREFIX ""
+                      LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+
 # One libFuzzer target for each *_fuzz.cpp.
 if(NARU_FUZZ)
   file(GLOB FUZZ_SOURCES CONFIGURE_DEPENDS fuzz/*_fuzz.cpp)

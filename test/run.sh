@@ -66,6 +66,7 @@ STAGES=(
   "measures          | the bounds on time and memory"
   "floods            | floods and storms, with their bounds"
   "instructions      | instructions per message against the recorded values"
+  "counts            | allocations, copied bytes and idle wake-ups against the recorded values"
   "core-bench        | prints the cost of single steps inside the cores"
   "card              | what profile pi writes to a block device"
   "pi-arm64          | the arm64 build, with unit tests and messages under qemu-user"
@@ -88,7 +89,7 @@ GATE="tidy format lint dashboard build-release unit simulator cluster-simulator 
 
 # The groups of --long: name | stages. NAME:K/N is the Kth of N parts of a stage.
 LONG=(
-  "speed           | build-release instructions core-bench"
+  "speed           | build-release instructions counts core-bench"
   "measures        | build-release measures"
   "floods          | build-release floods"
   "kafka           | build-release kafka"

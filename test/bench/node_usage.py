@@ -29,6 +29,14 @@ def cpu_seconds(nodes):
     return sum(node.cpu_seconds() for node in nodes)
 
 
+def wake_ups(nodes):
+    """Returns how often the threads of the nodes have gone to sleep."""
+    files = [file for node in nodes
+             for file in pathlib.Path(f"/proc/{node.process.pid}/task").glob("*/status")]
+    return sum(int(re.search(r"^voluntary_ctxt_switches:\s*(\d+)", file.read_text(), re.M)[1])
+               for file in files)
+
+
 def thread_seconds(nodes):
     """Returns the CPU time of each thread, by (name, thread id)."""
     seconds = {}

@@ -343,6 +343,8 @@ stage_instructions() {
   needs $RELEASE/narud && run_counting "$PYTHON" test/bench/instructions.py --check
 }
 
+stage_counts() { build test naru_call_counter && run_counting "$PYTHON" test/bench/counts.py; }
+
 stage_core_bench() {
   build test naru_core_bench naru_rule_bench naru_stream_store &&
     $RELEASE/naru_core_bench --benchmark_min_time=0.05 &&
