@@ -30,12 +30,6 @@ bool can_be_boolean(const Expression::Node& node) {
   return std::ranges::count(others, node.op) == 0;
 }
 
-// NOLINTNEXTLINE(misc-no-recursion): bounded by expression_nodes_max.
-void add_field_places(const Expression::Node& node, std::vector<std::size_t>& places) {
-  if (node.op == Expression::Op::field) places.push_back(node.place);
-  for (const Expression::Node& each : node.operands) add_field_places(each, places);
-}
-
 }  // namespace
 
 bool CompiledDefinition::applies_to(BytesView device) const {
@@ -128,18 +122,26 @@ Result<void> AlertSet::parse(CompiledDefinition& definition, BytesView tags, Sou
   Bytes encoded;
   Encoder{encoded}(definition.name, definition.match, definition.for_ms, definition.silent_ms);
   FieldList fields;
-  for (const auto& [source, target] : {std::pair{on, &definition.on},
-                                       {off, &definition.off},
-                                       {value, &definition.value},
-                                       {odometer, &definition.odometer}}) {
-    if (source.text.empty()) continue;
+  const auto compile = [&](Source source) -> Result<Expression> {
     Encoder{encoded}(source.key, source.text);
     Result<Expression> parsed = parse_state_expression(source.text, fields);
     if (!parsed) return invalid_definition(Bytes{source.key} + ": " + parsed.error().text);
-    const bool is_condition = target == &definition.on || target == &definition.off;
-    if (is_condition) definition.condition_inputs = fields.paths().size();
-    if (is_condition && !can_be_boolean(parsed->root()))
+    return parsed;
+  };
+  for (const auto& [source, target] : {std::pair{on, &definition.on}, {off, &definition.off}}) {
+    if (source.text.empty()) continue;
+    Result<Expression> parsed = compile(source);
+    if (!parsed) return parsed.error();
+    if (!can_be_boolean(parsed->root()))
       return invalid_definition(Bytes{source.key} + " must be a condition, such as speed > 5");
+    target->emplace(source.text, std::move(*parsed));
+  }
+  definition.condition_inputs = fields.paths().size();
+  for (const auto& [source, target] :
+       {std::pair{value, &definition.value}, {odometer, &definition.odometer}}) {
+    if (source.text.empty()) continue;
+    Result<Expression> parsed = compile(source);
+    if (!parsed) return parsed.error();
     *target = std::move(*parsed);
   }
   if (definition.is_trip && !tags.empty()) Encoder{encoded}(definition.carried_tags);

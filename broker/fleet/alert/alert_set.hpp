@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "broker/fleet/alert/alert_definition.hpp"
+#include "broker/fleet/alert/watch_condition.hpp"
 #include "broker/rules/expression.hpp"
 #include "storage/base/result.hpp"
 
@@ -16,10 +17,10 @@ namespace naru::broker {
 
 struct CompiledDefinition {
   Bytes name, match;
-  std::uint64_t id = 0;               // A hash of what the rows depend on. They store it.
-  std::optional<Expression> on{};     // `when` or `begin`.
-  std::optional<Expression> off{};    // `clear` or `end`.
-  std::optional<Expression> value{};  // `signal` or `speed`.
+  std::uint64_t id = 0;                 // A hash of what the rows depend on. They store it.
+  std::optional<WatchCondition> on{};   // `when` or `begin`.
+  std::optional<WatchCondition> off{};  // `clear` or `end`.
+  std::optional<Expression> value{};    // `signal` or `speed`.
   std::optional<Expression> odometer{};
   std::uint64_t for_ms = 0, silent_ms = 0;
   std::vector<std::size_t> inputs{};  // For each field of the expressions, its AlertSet::Input.

@@ -118,7 +118,7 @@ void BacklogStep::before_merge(const DeviceState& state, const StateLeaves& valu
   if (std::exchange(timeline.usual_ms, usual) != usual) backlog_.has_changed_timeline = true;
 }
 
-// The alert has been closed since its last change, so a sample after that is no repeat.
+// The alert has been closed since its last change, so a later sample is not a repeat.
 bool BacklogStep::report_passed_alarm(const CompiledDefinition& alert, const DeviceState& state,
                                       const StateLeaves& values, WallMillis at, WallMillis newest) {
   const auto is_input = [&](const StateLeaf& leaf) {

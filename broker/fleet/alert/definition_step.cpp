@@ -56,24 +56,13 @@ WallMillis DefinitionStep::select(const CompiledDefinition& definition) {
   return newest;
 }
 
-DefinitionStep::Truth DefinitionStep::test(const std::optional<Expression>& condition) {
-  if (!condition) return std::nullopt;
-  const std::span<const JsonSpan> values{values_.data(), values_.size()};
-  Truth truth = scope_.test(*condition, values);
-  // A null that the device has reported is a value, as in a rule.
-  if (truth || !has_reported_null()) return truth;
-  scope_.set_strict(false);
-  truth = scope_.test(*condition, values);
-  scope_.set_strict(true);
-  return truth;
+DefinitionStep::Truth DefinitionStep::test(const std::optional<WatchCondition>& condition) {
+  return condition ? condition->test(scope_, {values_.data(), values_.size()}) : std::nullopt;
 }
 
 bool DefinitionStep::has_reported_null() const {
   const std::span inputs{values_.data(), definition_->condition_inputs};
-  const auto has = [&](JsonSpan::Kind kind) {
-    return std::ranges::count(inputs, kind, &JsonSpan::kind) != 0;
-  };
-  return has(JsonSpan::Kind::null) && !has(JsonSpan::Kind::missing);
+  return std::ranges::count(inputs, JsonSpan::Kind::null, &JsonSpan::kind) != 0;
 }
 
 Value DefinitionStep::evaluate(const std::optional<Expression>& expression) {

@@ -4,8 +4,7 @@
 // time. It evaluates the definition's expressions and follows its `for`. What that means for an
 // alert is in alert_step.hpp, and for a trip in trip_step.hpp.
 //
-// A condition has the result that it has in a rule, with one difference: a comparison with a field
-// that was never reported, or that has another type, is null. A null condition changes nothing.
+// watch_condition.hpp says when a condition is null. A null condition changes nothing.
 //
 // No IO. Lives for one call, and borrows all that it is given.
 #pragma once
@@ -50,8 +49,8 @@ class DefinitionStep {
   // Returns the time that events get: the sample's, or else the present.
   WallMillis now() const;
 
-  Truth test(const std::optional<Expression>& condition);
-  // Returns true if all fields of the conditions were reported, and one of them as null.
+  Truth test(const std::optional<WatchCondition>& condition);
+  // Returns true if a field of the conditions was reported as null.
   bool has_reported_null() const;
   Value evaluate(const std::optional<Expression>& expression);
   const std::optional<DeviceScope::Lookup>& nearest_zone() const { return scope_.nearest_zone(); }

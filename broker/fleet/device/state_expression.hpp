@@ -67,6 +67,7 @@ class DeviceScope final : private DeviceLookups {
     BytesView feature;  // The name of the feature that the device is in. Can be empty.
   };
   const std::optional<Lookup>& nearest_zone() const { return nearest_; }
+  void set_nearest_zone(const std::optional<Lookup>& zone) { nearest_ = zone; }
 
  private:
   Value in_zone(Scope& scope, BytesView reference, std::optional<double> margin_m) override;

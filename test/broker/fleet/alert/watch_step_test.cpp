@@ -83,6 +83,28 @@ TEST_CASE("a reported null is a value, as in a rule", "[alert]") {
   CHECK(drive.events() == "+gear@1 -gear@2");
 }
 
+TEST_CASE("an alternative whose field was never reported keeps no alert open", "[alert]") {
+  const Bytes when =
+      GENERATE("alarm = 'sos' or panic = 'sos'", "not (panic != 'sos' and alarm != 'sos')",
+               "panic > 1 and fuel < 5 or alarm = 'sos'");
+  Drive drive{{{"sos", when}, {"guess", "not (alarm = 'sos' or panic = 'sos')"}}};
+  constexpr BytesView pressed = R"({"alarm":"sos","fuel":1})";
+  drive.batch({{1, pressed}, {2, R"({"alarm":null})"}, {3, pressed}, {4, R"({"alarm":"no"})"}});
+  CHECK(drive.events() == "+sos@1 -sos@2 +sos@3 -sos@4");
+}
+
+TEST_CASE("an alternative that is unknown for another reason keeps an alert open", "[alert]") {
+  Drive drive{{{"fast", "speed > 100 or rpm > 5000 or boost > 2"}}};
+  drive.batch({{1, R"({"speed":10,"rpm":6000})"}, {2, R"({"rpm":null})"}, {3, R"({"rpm":900})"}});
+  CHECK(drive.events() == "+fast@1 -fast@3");
+}
+
+TEST_CASE("an alternative whose field was never reported keeps no timer", "[alert]") {
+  Drive drive{{{.name = "low", .when = "battery < 20 or volts < 11", .for_ms = 10'000}}};
+  drive.batch({{1, low}, {2, high}, {60, low}, {61, high}});
+  CHECK(drive.events().empty());
+}
+
 TEST_CASE("a heartbeat is dated at its arrival, and restarts no timer", "[alert]") {
   Drive drive{{{"low", "battery < 20"}, {.name = "long", .when = "battery < 20", .for_ms = 9'000}}};
   drive.report(1, high);
