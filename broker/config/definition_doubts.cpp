@@ -73,7 +73,7 @@ class ConditionCheck {
 
 void check_filter(const std::string& filter, Doubts& doubts) {
   if (has_any_of(filter, "*"))
-    doubts.emplace_back("from: * is no wildcard in MQTT; write + for one level, or # for the rest");
+    doubts.emplace_back("from: * is not a wildcard; write + for one level, or # for the rest");
   if (filter.size() > 1 && has_any_of(filter.substr(0, 1), "'\"") && filter.back() == filter[0])
     doubts.emplace_back("from: the quotes are a part of the filter; remove them");
 }

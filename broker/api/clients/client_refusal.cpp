@@ -55,7 +55,7 @@ Answer get_refusal(Call call) {
     auto calling = ask_others(call.control, std::move(target));
     const OtherNodes others = co_await std::move(calling);
     for (const OtherNodes::Told& each : others.told)
-      refusals.push_back(parse_json(each.body).value_or(Json{}).at("refusal"));
+      refusals.push_back(parse_json(each.body).value_or(Json::object()).value("refusal", Json{}));
     if (!others.silent.empty()) body["missing"] = others.silent;
   }
   body["refusal"] = merge_refusals(refusals);

@@ -84,6 +84,8 @@ Result<DeviceFilter> parse_device_filter(BytesView target) {
   const Bytes find = text_parameter(parsed->query, "find");
   if (find.size() > search_bytes_max) return Error{Errc::invalid, "find can have at most 64 bytes"};
   filter.part = search_form(find);
+  if (filter.part.empty() && !find.empty())
+    return Error{Errc::invalid, "find needs more than spaces and hyphens"};
   filter.near = text_parameter(parsed->query, "near");
   const Bytes where = text_parameter(parsed->query, "where");
   if (where.empty()) return filter;

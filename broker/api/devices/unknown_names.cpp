@@ -125,6 +125,7 @@ LaneVisitor name_finder(Bytes pattern, const Bytes& condition_text) {
   return [pattern = std::move(pattern), expected = Expected{condition_text}](
              ShardCore& /*core*/, LaneState& lane, Json& answer) {
     const DeviceTable& table = lane.devices();
+    if (!table.devices().empty()) answer["has_devices"] = true;
     std::set<std::size_t> places;
     for (const auto& [id, device] : table.devices()) {
       if (places.size() == expected.places()) break;
@@ -155,12 +156,15 @@ awaitable<std::vector<Bytes>> warn_of_unknown_names(Control* control, Bytes subj
       {"op", "select"}, {"pattern", pattern}, {"condition", condition}, {"find_names", true}};
   std::set<std::size_t> known;
   std::size_t lane = 0;
+  bool has_devices = false;
   for (; lane < cluster::lane_count && known.size() < expected.places(); ++lane) {
     auto calling = call_leader(control, lane, call, answer_names_call);
     const std::optional<Json> answer = co_await std::move(calling);
     if (!answer || !answer->contains("names")) break;
     for (const Json& place : answer->at("names")) known.insert(place.get<std::size_t>());
+    has_devices = has_devices || answer->contains("has_devices");
   }
+  if (lane == cluster::lane_count && !has_devices) co_return warnings;
   for (const Bytes& fault : describe_unknown(expected, known, pattern, lane == cluster::lane_count))
     warnings.push_back(Bytes{subject}.append(": ").append(fault));
   co_return warnings;

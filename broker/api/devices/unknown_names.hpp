@@ -17,7 +17,8 @@
 namespace naru::broker {
 
 // Returns one sentence for each name that no device matching `pattern` has, or that could not be
-// checked. Each begins with `subject`, such as "where". A coroutine on shard 0.
+// checked. Each begins with `subject`, such as "where". A fleet without devices causes none.
+// A coroutine on shard 0.
 // REQUIRES: `condition` is empty or valid.
 awaitable<std::vector<Bytes>> warn_of_unknown_names(Control* control, Bytes subject,
                                                     Bytes condition, Bytes pattern);

@@ -7,19 +7,16 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/ask.hpp"
+#include "broker/api/records/definition_warnings.hpp"
 #include "broker/api/records/record_calls.hpp"
 #include "broker/api/records/record_mirror.hpp"
 #include "broker/api/records/record_routes.hpp"
 #include "broker/auth/password_hash.hpp"
 #include "broker/config/alert_catalog.hpp"
-#include "broker/config/definition_doubts.hpp"
 #include "broker/config/definitions.hpp"
 #include "broker/config/rule_schema.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/net/http/json_fields.hpp"
-#include "broker/session/publish/publisher.hpp"
-#include "broker/shard/shard_core.hpp"
 #include "broker/text/json/exact_json.hpp"
 
 namespace naru::broker {
@@ -106,39 +103,12 @@ Result<Bytes> definition_record(const HttpRequest& request) {
   return dump(*body);
 }
 
-bool has_state_source(ShardCore& core) {
-  return core.settings().fleet.aws_iot ||
-         std::ranges::any_of(core.publisher().rules().rules(), [](const Rule& rule) {
-           return !rule.name.empty() && rule.stream == state_stream;
-         });
-}
-
-// Returns what is doubtful about a definition that is in force.
-std::vector<Bytes> warnings_of(const Control& control, BytesView kind, const Bytes& name,
-                               BytesView json, bool has_state) {
-  if (json.empty()) return {};
-  if (kind == storage::rule_kind) {
-    Json options = parse_json(json).value_or(Json{});
-    for (const char* const key : {"payload", "proto", "proto_descriptor_set", "proto_message"})
-      options.erase(key);  // Compiling a schema would hold up this thread.
-    if (const auto rule = parse_rule_definition(name, dump(options))) return doubts_about(*rule);
-  } else if (kind == storage::alert_kind) {
-    if (const auto one = parse_alert_definition(name, json)) return doubts_about(*one, has_state);
-  } else if (kind == storage::trip_kind) {
-    if (const auto one = parse_trip_definition(name, json)) return doubts_about(*one, has_state);
-  } else if (const auto catalog = control.alerts(); catalog && kind == storage::zone_kind) {
-    const Zone* const zone = catalog->zone_set->all().find(name);
-    if (zone != nullptr && !zone->notice().empty()) return {zone->notice()};
-  }
-  return {};
-}
-
 // Deletes the definition if `json` is empty.
 Answer change_definition(Call call, Bytes json) {
   const BytesView kind = kind_in(call.request).kind;
   const Bytes name = call.request.path[2];
   auto locking = call.mirror->lock(Patience{call.request, definition_wait_s});
-  const std::shared_ptr<void> lock = co_await std::move(locking);
+  std::shared_ptr<void> lock = co_await std::move(locking);
   if (!lock) co_return refuse_change(RecordSet::Outcome::busy);
   auto refreshing = call.mirror->refresh();
   const bool is_current = co_await std::move(refreshing);
@@ -159,10 +129,9 @@ Answer change_definition(Call call, Bytes json) {
   Json answer = definition_json({name, 0, json});
   if (json.empty()) answer["deleted"] = true;
   if (!missing.empty()) answer["missing"] = missing;
-  Question<bool> question = has_state_source;
-  auto asking = ask<bool>(call.control, 0, std::move(question));
-  const bool has_state = co_await std::move(asking);
-  const std::vector<Bytes> warnings = warnings_of(*call.control, kind, name, json, has_state);
+  lock.reset();  // The search for doubts can read every device.
+  auto doubting = warn_of_definition(call.control, Bytes{kind}, name, std::move(json));
+  const std::vector<Bytes> warnings = co_await std::move(doubting);
   if (!warnings.empty()) answer["warnings"] = warnings;
   co_return reply(answer, is_new ? 201 : 200);
 }

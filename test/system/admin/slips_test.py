@@ -9,7 +9,7 @@ import pytest
 from cluster_actions import await_format
 from command_devices import report
 from http_api import run_naru
-from narud_server import STATE_RULE, naru_binary, narud_binary, wait_until
+from narud_server import DEFAULT_SECTIONS, STATE_RULE, naru_binary, narud_binary, wait_until
 from raw_mqtt import V5
 
 RULE = {"from": "vehicles/+/telemetry", "to": "$state", "key": "${topic[1]}"}
@@ -17,7 +17,7 @@ SLIPS = [
     ("rule", {**RULE, "key": "{topic[1]}"}, "every message gets the key"),
     ("rule", {**RULE, "key": "${topic[1]} # the car"}, "a part of the key"),
     ("rule", {**RULE, "key": "${topic[3]}"}, "has no topic[3]"),
-    ("rule", {**RULE, "from": "vehicles/*/telemetry"}, "* is no wildcard"),
+    ("rule", {**RULE, "from": "vehicles/*/telemetry"}, "* is not a wildcard"),
     ("rule", {**RULE, "from": '"vehicles/+/telemetry"'}, "quotes are a part of the filter"),
     ("rule", {**RULE, "where": "'speed > 5'"}, "one string or name"),
     ("rule", {**RULE, "where": 'status = "parked"'}, "write 'parked'"),
@@ -72,7 +72,8 @@ def test_an_error_names_the_remedy(tmp_path, text, remedy):
 
 @pytest.fixture
 def site(start_broker):
-    node = start_broker("shards 2", STATE_RULE + "alert low-battery\nwhen battery < 20\n")
+    alert = "alert low-battery\nwhen battery < 20\n"
+    node = start_broker("shards 2", DEFAULT_SECTIONS + STATE_RULE + alert)
     for car in "car-0001", "van-0002":
         report(node, car, lat=50, lon=8)
     assert run_naru(node, "devices", "tags", "van-0002", "plate=67HA3421").stderr == ""
@@ -93,18 +94,45 @@ def site(start_broker):
         ("trip open --device car0001", "did you mean 'car-0001'?"),
         ("devices list --ofline", "did you mean '--offline'?"),
         ("stream tail telemetry --lim=3", "did you mean '--limit'?"),
-        ("retained list cars/*", "* is no wildcard"),
+        ("retained list cars/*", "* is not a wildcard"),
         ("cmd send car-0001 lock --timeout 1s", "ignored without --wait"),
         ("nodes --force", "ignored"),
         ("alert set far --when lta>60", "when: no device has the field 'lta'"),
         ("cmd send car-0001 lock --guard tag('plate')!='67ha3421'", "has the text '67ha3421'"),
         ("devices list --tag plaet=67HA3421", "--tag: no device has the tag 'plaet'"),
+        ("devices list --signals lat,lno", "no listed device has 'lno'"),
+        ("devices history car-0001 --signals lat,lno", "no sample in this range of time has 'lno'"),
+        ("devices events lorry", "no device with this id is known"),
+        ("stream tail telemetry --key car-1", "no record in this range has the key 'car-1'"),
+        ("cmd list --sender token:bakend", "no stored command is from 'token:bakend'"),
+        ("cmd cancel --sender token:bakend", "no stored command is from 'token:bakend'"),
+        ("devices list --find=-", "find needs more than spaces and hyphens"),
         ("devices tags van-0002 --replace", "removed: plate=67HA3421"),
         ("token create desk --role viewer --devices car-1,car-2", "one pattern"),
     ],
 )
 def test_naru_warns_of_a_slip(site, words, warning):
     assert warning in run_naru(site, *words.split()).stderr
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        "devices list --signals lat,lon",
+        "devices history car-0001 --signals lat",
+        "stream tail telemetry --key car-0001 --from earliest",
+        "alert set far --when lat>60",
+    ],
+)
+def test_names_that_match_get_no_warning(site, words):
+    assert run_naru(site, *words.split()).stderr == ""
+
+
+def test_the_api_names_the_fields_of_a_definition_that_no_device_has(site):
+    answer = site.api("PUT", "/v1/trips/drive", {"begin": "lat > 1", "end": "lno < 1"})[1]
+    assert [each.split(";")[0] for each in answer["warnings"]] == [
+        "end: no device has the field 'lno'"
+    ]
 
 
 def test_an_id_in_another_case_is_suggested_alone(site):

@@ -255,6 +255,7 @@ Outcome run_cancel(const Invocation& invocation, const CommandOptions& options) 
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
   if (!options.id.empty()) return run_one(*broker, invocation.json, options, "DELETE");
+  warn_if_unknown_sender(*broker, options.by);
   const auto answer = cancel_by_sender(*broker, options.by);
   if (!answer) return answer.error();
   print_answer(*answer, invocation.json, cancelled_text(*answer));

@@ -175,6 +175,8 @@ class Tail {
       if (!options_.follow && (enough || !more) && page->contains("missing"))
         return Error{Errc::io,
                      "the output is incomplete; repeat the command when naru status is green"};
+      if (!more && !caught_up_ && printed_ == 0 && !options_.key.empty())
+        print_error("--key: no record in this range has the key " + in_quotes(options_.key));
       if (enough || (!more && !options_.follow)) return ExitCode::done;
       caught_up_ = !more;
     }

@@ -30,11 +30,8 @@ void warn_if_unknown_device(ControlClient& broker, const std::string& device) {
 bool warn_of_unknown_names(ControlClient& broker, const std::string& subject,
                            const std::string& condition) {
   if (condition.empty()) return false;
-  const auto fleet = broker.get("/v1/devices?limit=1");
-  if (!fleet || find_member(*fleet, "devices").empty()) return false;
-  // The prefix keeps the list short, and does not limit the check.
-  const auto checked = broker.get("/v1/devices?check_names=true&limit=1&prefix=%7F&where=" +
-                                  percent_encode(condition));
+  const auto checked =
+      broker.get("/v1/devices?check_names=true&limit=1&where=" + percent_encode(condition));
   const Json warnings = checked ? find_member(*checked, "warnings") : Json{};
   for (const Json& each : warnings) {
     const std::string text = cell(each);
@@ -90,7 +87,7 @@ std::string describe_refusal(ControlClient& broker, const std::string& client_id
 
 void warn_of_asterisk(const std::string& filter) {
   if (filter.find('*') == std::string::npos) return;
-  print_error("* is no wildcard in " + in_quotes(filter) +
+  print_error("* is not a wildcard in " + in_quotes(filter) +
               "; MQTT has + for one level, and # for the rest");
 }
 

@@ -16,7 +16,6 @@
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/confirmation.hpp"
 #include "tools/naru/cli/file_argument.hpp"
-#include "tools/naru/cli/known_names.hpp"
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/password_input.hpp"
 #include "tools/naru/manage/alert_commands.hpp"
@@ -88,10 +87,6 @@ Outcome set_definition(ControlClient& broker, bool json, const DefinitionOptions
   }
   if (options.collection == "rules" && body.contains("proto_file")) {
     if (const Result<void> attached = attach_schema(body); !attached) return attached.error();
-  }
-  for (const char* const key : {"when", "clear", "begin", "end"}) {
-    if (body.contains(key) && body[key].is_string())
-      warn_of_unknown_names(broker, key, body[key].get<std::string>());
   }
   return send_definition(broker, json, options, body);
 }

@@ -26,6 +26,18 @@ struct DevicesOptions {
 
 constexpr const char* devices_remedy = "`naru devices list` lists them";
 
+void warn_of_empty_columns(const Json& devices) {
+  if (devices.empty()) return;
+  const Json signals = find_member(devices.front(), "signals");
+  for (const auto& signal : signals.items()) {
+    const auto lacks_it = [&](const Json& each) {
+      return each.value("signals", Json::object()).value(signal.key(), Json{}).is_null();
+    };
+    if (std::ranges::all_of(devices, lacks_it))
+      print_error("--signals: no listed device has " + in_quotes(signal.key()));
+  }
+}
+
 Outcome list_devices(ControlClient& broker, bool json, const DevicesOptions& options) {
   std::string path =
       "/v1/devices?prefix=" + percent_encode(options.prefix) + "&sort=" + options.sort + "&";
@@ -47,6 +59,7 @@ Outcome list_devices(ControlClient& broker, bool json, const DevicesOptions& opt
     const std::string key = tag.substr(0, tag.find('='));
     if (devices->empty()) warn_of_unknown_names(broker, "--tag", "tag('" + key + "') is null");
   }
+  warn_of_empty_columns(*devices);
   std::vector<Column> columns{{"DEVICE", "id"},           {"CONNECTED", "connected"},
                               {"LAST SEEN", "last_seen"}, {"REASON", "disconnect_reason"},
                               {"ADDRESS", "address"},     {"IDENTITY", "identity"},

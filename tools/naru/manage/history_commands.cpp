@@ -4,6 +4,8 @@
 #include <CLI/CLI.hpp>
 
 #include "broker/text/date_alone.hpp"
+#include "broker/text/take_until.hpp"
+#include "storage/base/options.hpp"
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
@@ -26,8 +28,7 @@ struct HistoryOptions {
 };
 
 // The path ends with '?' or '&'.
-Result<std::string> history_path(ControlClient& broker, const HistoryOptions& options,
-                                 const char* route) {
+Result<std::string> history_path(const HistoryOptions& options, const char* route) {
   std::string path = "/v1/devices/" + percent_encode(options.device) + "/" + route + "?";
   const WallMillis now = SystemClock{}.wall();
   const bool is_one_day = options.from == options.to && broker::is_date_alone(options.to);
@@ -43,8 +44,6 @@ Result<std::string> history_path(ControlClient& broker, const HistoryOptions& op
   if (options.points) path += "points=" + std::to_string(*options.points) + "&";
   if (!options.stream.empty()) path += "stream=" + percent_encode(options.stream) + "&";
   if (options.is_exhaustive) path += "exhaustive=true&";
-  const auto device = broker.get("/v1/devices/" + percent_encode(options.device));
-  if (!device && device.error().code == Errc::not_found) suggest_device(broker, options.device);
   return path;
 }
 
@@ -55,19 +54,28 @@ Outcome outcome_of_history(const Json& answer) {
   return ExitCode::not_done;
 }
 
+void warn_of_empty_signals(const Json& signals, BytesView wanted) {
+  while (!wanted.empty()) {
+    const std::string name{trim(broker::take_until(wanted, ','))};
+    if (signals.value(name, Json{}).empty())
+      print_error("--signals: no sample in this range of time has " + in_quotes(name));
+  }
+}
+
 Outcome print_signal_history(ControlClient& broker, bool json, const HistoryOptions& options) {
-  auto path = history_path(broker, options, "history");
+  auto path = history_path(options, "history");
   if (!path) return path.error();
   *path += "order=" + options.order;
   if (!options.signals.empty()) *path += "&signals=" + percent_encode(options.signals);
   const auto answer = broker.call({.path = *path, .limit = history_time});
   if (!answer) return answer.error();
+  const Json signals = answer->value("signals", Json::object());
+  warn_of_empty_signals(signals, options.signals);
   if (json) {
     print_json(*answer);
     return outcome_of_history(*answer);
   }
   std::vector<Table::Row> rows;
-  const Json signals = find_member(*answer, "signals");
   for (const auto& [name, points] : signals.items()) {
     for (const Json& point : points)
       rows.push_back({format_time(point.at(0).get<WallMillis>()), name, cell(point.at(1))});
@@ -84,7 +92,7 @@ Outcome print_signal_history(ControlClient& broker, bool json, const HistoryOpti
 Outcome print_device_track(ControlClient& broker, bool json, const HistoryOptions& options) {
   if (json && options.format != "geojson")
     return Error{Errc::invalid, "--json cannot be used with --format " + options.format};
-  auto path = history_path(broker, options, "track");
+  auto path = history_path(options, "track");
   if (!path) return path.error();
   *path += "format=" + options.format;
   const auto text = broker.text({.path = *path, .limit = history_time});
@@ -97,7 +105,7 @@ Outcome print_device_track(ControlClient& broker, bool json, const HistoryOption
 
 Outcome print_device_log(ControlClient& broker, bool json, const HistoryOptions& options,
                          const char* name, const std::vector<Column>& columns) {
-  const auto path = history_path(broker, options, name);
+  const auto path = history_path(options, name);
   if (!path) return path.error();
   return print_pages(broker, {.path = *path, .name = name}, columns, json);
 }
@@ -131,6 +139,13 @@ void add_history_commands(CLI::App& app, Invocation& invocation) {
   CLI::App& devices = *app.get_subcommand("devices");
   const auto options = std::make_shared<HistoryOptions>();
   const auto add = [&](ApiCommand definition) {
+    definition.run = [run = std::move(definition.run), options](ControlClient& broker, bool json) {
+      Outcome outcome = run(broker, json);
+      const auto device = broker.get("/v1/devices/" + percent_encode(options->device));
+      if (!device && device.error().code == Errc::not_found)
+        suggest_device(broker, options->device);
+      return outcome;
+    };
     CLI::App& command = add_api_command(devices, invocation, std::move(definition));
     add_required(command, "device", options->device, "The device's client id");
     add_nonempty(command, "--from", "TIME", options->from,

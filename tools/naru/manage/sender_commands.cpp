@@ -3,6 +3,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "storage/base/options.hpp"
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/pages.hpp"
 
@@ -26,19 +27,31 @@ CLI::Option* add_sender_options(CLI::App& command, SenderOptions& options) {
   return sender;
 }
 
+void warn_if_unknown_sender(ControlClient& broker, const SenderOptions& options) {
+  const auto any =
+      collect_pages(broker, {.path = sender_path(options) + "&", .name = "commands", .limit = 1});
+  if (!any || !any->empty()) return;
+  print_error("--sender: no stored command is from " + in_quotes(options.sender) +
+              (options.token_id.empty() ? "" : " with this token id"));
+}
+
 Outcome list_by_sender(ControlClient& broker, const SenderOptions& options, bool is_open_only,
                        bool json) {
-  return print_pages(
+  const auto commands = collect_pages(
       broker,
-      {.path = sender_path(options) + (is_open_only ? "&open=true&" : "&"), .name = "commands"},
-      {{"DEVICE", "device"},
-       {"ID", "id"},
-       {"NAME", "name"},
-       {"STATE", "state"},
-       {"CREATED", "created_at"},
-       {"EXPIRES", "expires_at"},
-       {"TOKEN", "token_id"}},
-      json);
+      {.path = sender_path(options) + (is_open_only ? "&open=true&" : "&"), .name = "commands"});
+  if (!commands) return commands.error();
+  if (commands->empty()) warn_if_unknown_sender(broker, options);
+  print_list(*commands,
+             {{"DEVICE", "device"},
+              {"ID", "id"},
+              {"NAME", "name"},
+              {"STATE", "state"},
+              {"CREATED", "created_at"},
+              {"EXPIRES", "expires_at"},
+              {"TOKEN", "token_id"}},
+             json);
+  return ExitCode::done;
 }
 
 Result<Json> cancel_by_sender(ControlClient& broker, const SenderOptions& options) {

@@ -23,6 +23,7 @@ CLI::Option* add_sender_options(CLI::App& command, SenderOptions& options);
 
 Outcome list_by_sender(ControlClient& broker, const SenderOptions& options, bool is_open_only,
                        bool json);
+void warn_if_unknown_sender(ControlClient& broker, const SenderOptions& options);
 // Returns the broker's response, which cancelled_text() describes.
 Result<Json> cancel_by_sender(ControlClient& broker, const SenderOptions& options);
 std::string cancelled_text(const Json& answer);

@@ -1,0 +1,79 @@
+// broker/api/records/definition_warnings.cpp
+#include "broker/api/records/definition_warnings.hpp"
+
+#include <algorithm>
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/call/ask.hpp"
+#include "broker/api/devices/unknown_names.hpp"
+#include "broker/config/alert_catalog.hpp"
+#include "broker/config/definition_doubts.hpp"
+#include "broker/config/definitions.hpp"
+#include "broker/session/publish/publisher.hpp"
+#include "broker/shard/shard_core.hpp"
+
+namespace naru::broker {
+namespace {
+
+using Warnings = std::vector<Bytes>;
+
+bool has_state_source(ShardCore& core) {
+  return core.settings().fleet.aws_iot ||
+         std::ranges::any_of(core.publisher().rules().rules(), [](const Rule& rule) {
+           return !rule.name.empty() && rule.stream == state_stream;
+         });
+}
+
+Warnings rule_warnings(const Bytes& name, BytesView json) {
+  Json options = parse_json(json).value_or(Json{});
+  for (const char* const key : {"payload", "proto", "proto_descriptor_set", "proto_message"})
+    options.erase(key);  // Compiling a schema would hold up this thread.
+  const auto rule = parse_rule_definition(name, dump(options));
+  return rule ? doubts_about(*rule) : Warnings{};
+}
+
+Warnings zone_warnings(const Control& control, const Bytes& name) {
+  const auto catalog = control.alerts();
+  const Zone* const zone = catalog ? catalog->zone_set->all().find(name) : nullptr;
+  return zone != nullptr && !zone->notice().empty() ? Warnings{zone->notice()} : Warnings{};
+}
+
+// An alert or a trip.
+struct Watcher {
+  Warnings doubts;
+  std::vector<std::pair<Bytes, Bytes>> conditions;  // Each with its option's key.
+};
+
+Watcher read_watcher(BytesView kind, const Bytes& name, BytesView json, bool has_state) {
+  if (kind == storage::trip_kind) {
+    const auto trip = parse_trip_definition(name, json);
+    if (!trip) return {};
+    return {doubts_about(*trip, has_state), {{"begin", trip->begin}, {"end", trip->end}}};
+  }
+  const auto alert = parse_alert_definition(name, json);
+  if (!alert) return {};
+  return {doubts_about(*alert, has_state), {{"when", alert->when}, {"clear", alert->clear}}};
+}
+
+}  // namespace
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine keeps its arguments.
+awaitable<Warnings> warn_of_definition(Control* control, Bytes kind, Bytes name, Bytes json) {
+  if (json.empty()) co_return Warnings{};
+  if (kind == storage::rule_kind) co_return rule_warnings(name, json);
+  if (kind == storage::zone_kind) co_return zone_warnings(*control, name);
+  if (kind != storage::alert_kind && kind != storage::trip_kind) co_return Warnings{};
+  Question<bool> question = has_state_source;
+  auto asking = ask<bool>(control, 0, std::move(question));
+  const bool has_state = co_await std::move(asking);
+  Watcher watcher = read_watcher(kind, name, json, has_state);
+  for (const auto& condition : watcher.conditions) {
+    auto checking = warn_of_unknown_names(control, condition.first, condition.second, "*");
+    const Warnings unknown = co_await std::move(checking);
+    watcher.doubts.insert(watcher.doubts.end(), unknown.begin(), unknown.end());
+  }
+  co_return std::move(watcher.doubts);
+}
+
+}  // namespace naru::broker
