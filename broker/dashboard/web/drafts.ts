@@ -1,7 +1,7 @@
 // Keeps what the user has typed or paged to while they visit other pages. It is only in this tab's
 // memory, and ends with the login.
 import { useState } from "preact/hooks";
-import { href, route } from "./router";
+import { href, navigate, route } from "./router";
 
 const PAGES_MAX = 50;
 const byPage = new Map<string, Map<string, unknown>>();
@@ -30,9 +30,16 @@ export function useRemembered<T>(key: string, initial: T): [T, (change: (old: T)
   return [value, set];
 }
 
-/** Call when the page's form is saved. */
-export function forgetDrafts(): void {
-  byPage.delete(currentPage());
+/**
+ * Returns a function to call when the page's form is saved. It forgets that page's drafts, and goes
+ * to `next` unless the user has left the page meanwhile.
+ */
+export function useSaved(): (...next: string[]) => void {
+  const [page] = useState(currentPage);
+  return (...next) => {
+    byPage.delete(page);
+    if (next.length > 0 && currentPage() === page) navigate(...next);
+  };
 }
 
 export function forgetAllDrafts(): void {

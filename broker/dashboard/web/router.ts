@@ -42,8 +42,10 @@ export function href(...path: string[]): string {
   return "#/" + path.map(encodeURIComponent).join("/");
 }
 
+/** The page changes at once. The event "hashchange" would leave a saved form there until later. */
 export function navigate(...path: string[]): void {
   location.hash = href(...path);
+  route.set(parse());
 }
 
 /** Changes the address without a new entry in the browser's history. */

@@ -109,11 +109,45 @@ def test_input_and_pages_outlast_a_visit_elsewhere(site, open_tab):
     page.get_by_role("link", name="car-55").wait_for()
     tab.go("alert")
     tab.button("Save alert").click()
-    expect(tab.card("Definition")).to_contain_text("No device has the field 'door'")
-    assert site.api("GET", "/v1/alerts/ajar")[0] == 404
-    tab.button("Save alert").click()
-    expect(page.get_by_role("status").filter(has_text="Saved")).to_contain_text("write 'open'")
+    note = page.get_by_role("status").filter(has_text="Saved")
+    expect(note).to_contain_text("no device has the field 'door'")
+    expect(note).to_contain_text("write 'open'")
+    assert tab.card("Definition").count() == 0  # The saved form has gone in the same step.
     tab.go("alert")
+    expect(page.get_by_role("textbox", name="Name")).to_have_value("")
+
+
+def test_a_slow_save_leaves_the_next_page_alone(site, open_tab):
+    tab, held = open_tab(site).log_in(), []
+    page = tab.go("alert")
+    page.route("**/v1/alerts/far", lambda route: held.append(route))
+    tab.fill(Name="far", When="km = far")
+    tab.button("Save alert").click()
+    tab.go("trip")
+    tab.fill(Name="errand")
+    wait_until(lambda: page.evaluate("true") and held, what="the request")
+    held[0].continue_()
+    expect(page.get_by_role("status").filter(has_text="Saved")).to_be_visible()
+    expect(page.get_by_role("textbox", name="Name")).to_have_value("errand")
+    tab.go("alert")
+    expect(page.get_by_role("textbox", name="Name")).to_have_value("")
+    tab.go("trip")
+    expect(page.get_by_role("textbox", name="Name")).to_have_value("errand")
+
+
+def test_a_dialog_returns_with_its_input_but_no_password(site, open_tab):
+    tab = open_tab(site).log_in()
+    page = tab.go("access")
+    tab.button("New user").click()
+    tab.fill(Name="ann")
+    page.get_by_label("Password", exact=True).fill("secret")
+    tab.go("alerts")
+    expect(page.get_by_role("dialog")).to_have_count(0)
+    tab.go("access")
+    expect(page.get_by_role("textbox", name="Name")).to_have_value("ann")
+    expect(page.get_by_label("Password", exact=True)).to_have_value("")
+    tab.confirm("Back")
+    tab.button("New user").click()
     expect(page.get_by_role("textbox", name="Name")).to_have_value("")
 
 
@@ -217,7 +251,6 @@ def test_each_page_fits_and_passes_axe(site, open_tab, width, scheme):
         "access",
     ):
         page = tab.go(address)
-        page.evaluate("() => new Promise((go) => requestAnimationFrame(() => setTimeout(go)))")
         expect(page.locator(".loading")).to_have_count(0)
         tab.screenshot(f"{address.replace('/', '-')}-{width}")
         assert page.evaluate("document.documentElement.scrollWidth") <= width, address

@@ -11,6 +11,7 @@ from http_api import ApiClient, create_token
 from narud_server import DEFAULT_SECTIONS, naru_binary
 
 WAIT_MS = 60_000
+NEXT_FRAME = "() => new Promise((go) => requestAnimationFrame(() => setTimeout(go)))"
 MARKUP = "<img src=x onerror=alert(1) id=planted>\"'&%?"
 SECTIONS = DEFAULT_SECTIONS + "\nrule last-state\nfrom vehicles/+/telemetry\nto $state\n" \
     "key ${topic[1]}\n"
@@ -68,7 +69,9 @@ class Tab:
         return self
 
     def go(self, address):
+        """Returns once the page has changed, so that two calls are two visits."""
         self.page.goto(f"{self.url}/#/{address}")
+        self.page.evaluate(NEXT_FRAME)
         return self.page
 
     def card(self, title):
@@ -87,7 +90,7 @@ class Tab:
         for label, value in values.items():
             field = self.page.get_by_role("textbox", name=label.replace("_", " "), exact=True)
             # A new page takes the focus after its first frame, and text typed then would be lost.
-            field.evaluate("() => new Promise((go) => requestAnimationFrame(() => setTimeout(go)))")
+            field.evaluate(NEXT_FRAME)
             field.fill(value)
 
     def screenshot(self, name):

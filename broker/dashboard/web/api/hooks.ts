@@ -142,7 +142,7 @@ export interface Fields<T> {
   };
 }
 
-function fieldsOf<T extends Record<string, string>>([values, setValues]: [
+export function fieldsOf<T extends Record<string, string>>([values, setValues]: [
   T,
   (change: (old: T) => T) => void,
 ]): Fields<T> {

@@ -6,8 +6,8 @@ import { newId } from "../api/commands";
 import { useAction, useDraft, useGet } from "../api/hooks";
 import { may } from "../api/session";
 import type { Campaign, DryRun } from "../api/types";
-import { forgetDrafts } from "../drafts";
-import { href, navigate } from "../router";
+import { useSaved } from "../drafts";
+import { href } from "../router";
 import { count, number, sentence, zoneAt } from "../ui/format";
 import { ConfirmDialog, Field, Form } from "../ui/forms";
 import {
@@ -36,17 +36,13 @@ interface Review {
 function ReviewDialog({ dryRun, start, onClose }: Review & { onClose: () => void }) {
   const { devices, preview = [], warnings } = dryRun;
   const others = devices - preview.length;
+  const saved = useSaved();
   return (
     <ConfirmDialog
       title={`Send to ${count(devices, "device")}?`}
       verb="Start campaign"
       isDestructive={warnings !== undefined}
-      work={() =>
-        start().then(({ id }) => {
-          forgetDrafts();
-          navigate("commands", id);
-        })
-      }
+      work={() => start().then(({ id }) => saved("commands", id))}
       onClose={onClose}
     >
       <div class="stack">

@@ -119,6 +119,11 @@ function ListOptions() {
   );
 }
 
+/** The node compares in this form. */
+function searchForm(text: string): string {
+  return text.toLowerCase().replace(/[ -]/g, "");
+}
+
 type ListQuery = Record<"search" | "find" | "connected" | "sort" | "where" | "signals", string>;
 
 /** Skips the empty pages that a condition can cause. */
@@ -143,7 +148,7 @@ function DeviceList({ query, chosenTags }: { query: ListQuery; chosenTags: strin
   );
   const known = new Set(page.data?.devices.flatMap((each) => Object.keys(each.tags ?? {})));
   const naming = useStore(nameTag).toLowerCase();
-  const hasPart = (text = "") => text.toLowerCase().includes(query.find.toLowerCase());
+  const hasPart = (text = "") => searchForm(text).includes(searchForm(query.find));
   const others = [...known].sort().filter((key) => key.toLowerCase() !== naming);
   // A search shows the tags in which it has found its text.
   const found = others.filter(
@@ -237,7 +242,7 @@ export function Fleet(): VNode {
   const [tags] = useParameter("tags");
   const text = useSettled(typed.trim());
   const hasFormat4 = useHasFormat4();
-  const [find, search] = hasFormat4 ? [text, ""] : ["", text];
+  const [find, search] = hasFormat4 && searchForm(text) ? [text, ""] : ["", text];
   // The check can read every device, so it is not a part of the list's polling.
   const checked = useGet<{ warnings?: string[] }>(
     where ? path("devices", { where, check_names: true, limit: 1 }) : null,

@@ -6,7 +6,7 @@ import { createDefinition, listDefinitions } from "../api/definitions";
 import { useAction, useDraft, useGet, usePoll } from "../api/hooks";
 import { may } from "../api/session";
 import type { LonLat, ZoneShape } from "../api/types";
-import { forgetDrafts, useRemembered } from "../drafts";
+import { useRemembered, useSaved } from "../drafts";
 import { ringsOf } from "../map/shapes";
 import { ZONES_MAX } from "../map/useZones";
 import { VehicleMap } from "../map/VehicleMap";
@@ -183,6 +183,7 @@ export function Zones(): VNode {
     list.reload();
     shapes.reload();
   };
+  const forgetDrafts = useSaved();
   const close = () => {
     setDraft(undefined);
     forgetDrafts();

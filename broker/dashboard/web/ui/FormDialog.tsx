@@ -1,7 +1,7 @@
 // A button that opens a small form in a dialog.
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
-import { useFields } from "../api/hooks";
+import { fieldsOf, useFields, type Fields } from "../api/hooks";
+import { useRemembered } from "../drafts";
 import { ConfirmDialog, Field } from "./forms";
 
 export type Values = Record<string, string>;
@@ -26,12 +26,10 @@ interface Props {
   save: (values: Values) => Promise<unknown>;
 }
 
-function Dialog({ title, inputs, initial, save, onClose }: Props & { onClose: () => void }) {
-  const { values, bind } = useFields<Values>(
-    Object.fromEntries(
-      inputs.map(({ key, choices }) => [key, initial?.[key] || (choices?.[0] ?? "")]),
-    ),
-  );
+function Dialog(props: Props & { draft: Fields<Values>; onClose: () => void }) {
+  const { title, inputs, save, draft, onClose } = props;
+  const passwords = useFields<Values>({});
+  const values = { ...draft.values, ...passwords.values };
   const isIncomplete = inputs.some(({ key, isRequired }) => isRequired && !values[key]);
   const valueOf = ({ key, type }: Input): [string, string] => {
     const text = values[key] ?? "";
@@ -49,7 +47,7 @@ function Dialog({ title, inputs, initial, save, onClose }: Props & { onClose: ()
         {inputs.map(({ key, label, hint, choices, type = "text" }) => (
           <Field key={key} label={label} hint={hint}>
             {choices ? (
-              <select {...bind(key)}>
+              <select {...draft.bind(key)}>
                 {choices.map((word) => (
                   <option key={word}>{word}</option>
                 ))}
@@ -58,7 +56,7 @@ function Dialog({ title, inputs, initial, save, onClose }: Props & { onClose: ()
               <input
                 type={type as "text"}
                 autocomplete={type === "password" ? "new-password" : "off"}
-                {...bind(key)}
+                {...(type === "password" ? passwords : draft).bind(key)}
               />
             )}
           </Field>
@@ -68,14 +66,24 @@ function Dialog({ title, inputs, initial, save, onClose }: Props & { onClose: ()
   );
 }
 
+/** A dialog that was open when the user left the page returns with its input, except passwords. */
 export function FormDialog(props: Props): VNode {
-  const [isOpen, setOpen] = useState(false);
+  const { title, inputs, initial } = props;
+  const name = JSON.stringify([title, inputs.map(({ key }) => key)]);
+  const [values, change] = useRemembered<Values | null>(name, null);
+  const first = inputs.map(({ key, choices }) => [key, initial?.[key] || (choices?.[0] ?? "")]);
   return (
     <>
-      <button type="button" onClick={() => setOpen(true)}>
+      <button type="button" onClick={() => change(() => Object.fromEntries(first) as Values)}>
         {props.verb}
       </button>
-      {isOpen && <Dialog {...props} onClose={() => setOpen(false)} />}
+      {values && (
+        <Dialog
+          {...props}
+          draft={fieldsOf([values, (edit) => change((old) => old && edit(old))])}
+          onClose={() => change(() => null)}
+        />
+      )}
     </>
   );
 }

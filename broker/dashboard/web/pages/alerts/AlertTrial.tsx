@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { call, path, requireComplete } from "../../api/client";
-import { useAction, useFields, useGet } from "../../api/hooks";
+import { useAction, useDraft, useGet } from "../../api/hooks";
 import type { AlertEvent, JsonObject, Rule } from "../../api/types";
 import { count } from "../../ui/format";
 import { Field, Form } from "../../ui/forms";
@@ -42,7 +42,7 @@ function Result({ outcome }: { outcome: Outcome }) {
 export function AlertTrial({ alert }: { alert: JsonObject }): VNode {
   const rules = useGet<{ rules: Rule[] }>(path("rules"), Infinity);
   const streams = new Set(rules.data?.rules.map(({ to }) => to).filter((to) => to !== "$state"));
-  const { values, bind } = useFields({ stream: "", device: "", hours: "1" });
+  const { values, bind } = useDraft({ stream: "", device: "", hours: "1" });
   const [tried, setTried] = useState<{ input: string; outcome: Outcome }>();
   const { run, clear, busy, error } = useAction();
   const input = JSON.stringify([alert, values]);

@@ -8,10 +8,9 @@ import {
   withOptions,
   type Definition,
 } from "../../api/definitions";
-import { useDoubts } from "../../api/doubts";
 import { useAction, useDraft, usePoll } from "../../api/hooks";
 import { may } from "../../api/session";
-import { forgetDrafts } from "../../drafts";
+import { useSaved } from "../../drafts";
 import { href, navigate } from "../../router";
 import { linesOf } from "../../ui/format";
 import { ConfirmButton, Field, Form } from "../../ui/forms";
@@ -30,7 +29,7 @@ function Editor({ kind, original }: { kind: Kind; original?: Definition }) {
   const { run, clear, busy, error } = useAction();
   // An error is about the input as it was.
   useEffect(() => clear(), [clear, values]);
-  const checkNames = useDoubts("Save");
+  const saved = useSaved();
   // A colleague may have changed other options since the page was loaded.
   const update = async (loaded: Definition) => {
     const current = (await listDefinitions(kind.collection)).find((each) => each.name === name);
@@ -39,14 +38,9 @@ function Editor({ kind, original }: { kind: Kind; original?: Definition }) {
     await call("PUT", path([kind.collection, name]), edited);
   };
   const save = async () => {
-    const edited = ["when", "clear", "begin", "end"].filter(
-      (key) => values[key] !== original?.[key],
-    );
-    await checkNames(...edited.map((key) => values[key]));
     if (original) await update(original);
     else await createDefinition(kind.collection, name, definition);
-    forgetDrafts();
-    navigate("alerts");
+    saved("alerts");
   };
   const isInFile = original?.source === "file";
   const isReadOnly = isInFile || !may(kind.put);

@@ -2,7 +2,7 @@ import type { VNode } from "preact";
 import { useRef } from "preact/hooks";
 import { call, get, path } from "../../api/client";
 import { FINAL_STATES, newId } from "../../api/commands";
-import { useDoubts } from "../../api/doubts";
+import { useGuardCheck } from "../../api/doubts";
 import { useAction, usePoll } from "../../api/hooks";
 import { may, session } from "../../api/session";
 import type { Command } from "../../api/types";
@@ -105,10 +105,10 @@ function SendForm(props: { id: string; history?: History; onSent: () => void }) 
   };
   // After an error the command may have been stored, so the same input keeps its id.
   const attempt = useRef({ input: "", id: "" });
-  const checkNames = useDoubts("Send");
+  const checkGuard = useGuardCheck();
   const send = async () => {
     const input = draft.json();
-    await checkNames(draft.values.condition);
+    await checkGuard(draft.values.condition ?? "");
     const isRepeat = attempt.current.input === input;
     if (!isRepeat) attempt.current = { input, id: newId() };
     const url = path(["devices", props.id, "commands"]);

@@ -5,8 +5,7 @@ import { call, path } from "../../api/client";
 import { useAction, useDraft } from "../../api/hooks";
 import { may } from "../../api/session";
 import type { JsonObject, Rule, Stream } from "../../api/types";
-import { forgetDrafts } from "../../drafts";
-import { navigate } from "../../router";
+import { useSaved } from "../../drafts";
 import { FileField } from "../../ui/FileField";
 import { linesOf } from "../../ui/format";
 import { Field, Form } from "../../ui/forms";
@@ -162,8 +161,6 @@ async function save(name: string, definition: JsonObject, isNew: boolean): Promi
     await call("PUT", path(["streams", target]), {});
   }
   await call("PUT", path(["rules", name]), definition);
-  forgetDrafts();
-  navigate("pipeline");
 }
 
 export function RuleEditor({ name, original }: { name?: string; original: JsonObject }): VNode {
@@ -172,6 +169,8 @@ export function RuleEditor({ name, original }: { name?: string; original: JsonOb
     ...Object.fromEntries(OPTIONS.map(({ key }) => [key, linesOf(original[key])])),
   });
   const saving = useAction();
+  const saved = useSaved();
+  const submit = () => save(rule.values.name ?? "", definition, !name);
   const definition = definitionOf(original, rule.values);
   // An error is about the input as it was.
   const clearSaving = saving.clear;
@@ -180,7 +179,7 @@ export function RuleEditor({ name, original }: { name?: string; original: JsonOb
   return (
     <div class="columns">
       <Card title="Rule">
-        <Form onSubmit={() => saving.run(() => save(rule.values.name ?? "", definition, !name))}>
+        <Form onSubmit={() => saving.run(() => submit().then(() => saved("pipeline")))}>
           {!name && (
             <Field label="Name">
               <input required {...rule.bind("name")} />

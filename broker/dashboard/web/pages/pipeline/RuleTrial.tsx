@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { call, path } from "../../api/client";
-import { useAction, useFields } from "../../api/hooks";
+import { useAction, useDraft } from "../../api/hooks";
 import type { JsonObject, RuleVerdict } from "../../api/types";
 import { FileField } from "../../ui/FileField";
 import { count, leaves, valueText, words } from "../../ui/format";
@@ -70,7 +70,7 @@ function Verdict({ verdict }: { verdict: RuleVerdict }) {
 }
 
 export function RuleTrial({ name, rule }: { name: string; rule: JsonObject }): VNode {
-  const sample = useFields({
+  const sample = useDraft({
     topic: "vehicles/car-0001/telemetry",
     payload: '{"speed": 120}',
     notation: "payload",

@@ -4,8 +4,7 @@ import { useEffect } from "preact/hooks";
 import { call, path } from "../../api/client";
 import { useAction, useDraft } from "../../api/hooks";
 import type { Connector, JsonObject, SinkOption, SinkOptions } from "../../api/types";
-import { forgetDrafts } from "../../drafts";
-import { navigate } from "../../router";
+import { useSaved } from "../../drafts";
 import { linesOf } from "../../ui/format";
 import { Field, Form } from "../../ui/forms";
 import { Card, Failure, Note, Table } from "../../ui/parts";
@@ -28,8 +27,6 @@ async function save(name: string, definition: JsonObject, isNew: boolean): Promi
     throw new Error(`A sink named ${name} exists. Choose another name.`);
   }
   await call("PUT", path(["sinks", name]), definition);
-  forgetDrafts();
-  navigate("pipeline");
 }
 
 function placeholderOf(option: SinkOption): string {
@@ -97,6 +94,7 @@ export function SinkEditor(props: SinkOptions & { name?: string; original: JsonO
     ...Object.fromEntries(Object.entries(original).map(([key, value]) => [key, linesOf(value)])),
   });
   const saving = useAction();
+  const saved = useSaved();
   const clearSaving = saving.clear;
   useEffect(() => clearSaving(), [clearSaving, values]);
   const options = kinds.find(({ kind }) => kind === values.kind)?.options ?? [];
@@ -111,7 +109,7 @@ export function SinkEditor(props: SinkOptions & { name?: string; original: JsonO
   return (
     <div class="columns wide-first">
       <Card title="Sink">
-        <Form onSubmit={() => saving.run(submit)}>
+        <Form onSubmit={() => saving.run(() => submit().then(() => saved("pipeline")))}>
           {!name && (
             <Field label="Name">
               <input required {...bind("name")} />
