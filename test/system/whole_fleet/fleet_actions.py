@@ -82,6 +82,17 @@ def report_in_a_rush(fleet):
     fleet.report(cars[0], {"trace": "0"})
 
 
+@action()
+def report_for_several_cars(fleet):
+    cars = fleet.choices.sample(fleet.model.of_kind("car"), 3)
+    for car in cars:
+        car.report({"odometer": next(fleet.numbers)})
+    feed = [{"id": car.name, "odometer": car.reported["odometer"]} for car in cars]
+    client = fleet.clients[cars[0].name]
+    fleet.settle(cars[0])
+    client.link.run(functools.partial(client.send_feed, feed))
+
+
 @action(3)
 def desire(fleet):
     device = fleet.pick()
@@ -165,6 +176,13 @@ def redefine_zone(fleet):
     fleet.define("zones", "yard", geojson=DEPOT, margin_m=fleet.choices.randrange(100))
 
 
+def await_open_trips(fleet, names):
+    def listed():
+        return [each["device"] for each in fleet.site.call("GET", "/v1/open-trips")["trips"]]
+
+    wait_until(lambda: listed() == names, PATIENCE_SECONDS, f"open trips of {names}")
+
+
 def drive_out_of_depot(fleet, car, status):
     set_tags(fleet, car, status=status)
     route = [
@@ -174,6 +192,7 @@ def drive_out_of_depot(fleet, car, status):
     parked = {**route[0], "ignition": False, "speed": 0}  # A trip starts where the car stood.
     for values in (parked, *route):
         fleet.report(car, values)
+        await_open_trips(fleet, [car.name] if values["ignition"] else [])
     car.trips.append(route)
 
 

@@ -172,6 +172,10 @@ class Car:
         payload = json.dumps({"samples": timed[::-1] * copies}).encode()
         self.link.publish(f"{self.prefix}/batch", gzip.compress(payload))
 
+    def send_feed(self, cars):
+        next_millisecond()
+        self.link.publish(f"{self.prefix}/feed", json.dumps({"cars": cars}))
+
     def send_protobuf(self, values):
         message = self.link.site.report_type(**values, measured_at=next_millisecond())
         self.link.publish(f"{self.prefix}/protobuf", message.SerializeToString())

@@ -111,6 +111,7 @@ def tags(read, model):
         assert read.get("devices/{}/tags", name)["tags"] == device.tags
     north = {name: d.tags for name, d in model.devices.items() if d.tags.get("depot") == "north"}
     assert table(read.pages("devices", "devices?tag=depot=north"), "id", "tags") == north
+    assert table(read.pages("devices", "devices?find=ORTH"), "id", "tags") == north
     levels = {name: device.reported.get("battery", 100) for name, device in model.devices.items()}
     low = read.pages("devices", "devices?where=battery%3C20&signals=battery")
     assert table(low, "id", "signals") == {

@@ -26,7 +26,7 @@ command_signing_key {directory}/commands.key
 api_sink_secret hook 0123456789
 api_sink_host 127.0.0.1:{hook_port} secret=hook
 """
-FILE_RULES = {"telemetry", "last-state", "batches", "uplinks"}
+FILE_RULES = {"telemetry", "last-state", "batches", "feeds", "uplinks"}
 FILE_STREAMS = {"telemetry", "uplinks", "dead-letter", "presence", "commands", "audit"}
 ALERT_STREAMS = {"alerts", "trips"}
 SECTIONS = """
@@ -51,6 +51,13 @@ split samples
 to $state
 key ${topic[1]}
 time measured_at
+
+rule feeds
+from vehicles/+/feed
+split cars
+each_key ${id}
+each_select odometer
+to $state
 
 rule uplinks
 from application/+/device/+/event/up
