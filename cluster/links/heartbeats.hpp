@@ -52,7 +52,7 @@ class Heartbeats {
     next_ = std::min(next_, now + times_.interval);
     if (now - heard_ >= times_.silence) return false;
     if (next_ <= now) {
-      next_ = now + times_.interval;
+      next_ = now.next_beat(times_.interval);
       due_ = now;
     }
     return true;

@@ -31,7 +31,7 @@ std::optional<LinkRefusal> ReceiveWindow::take(const Frame& frame, Instant now,
   if (why) return why;
   received_ += frame.size;
   if (received_ - acknowledged_ >= std::min(credit_ / 4, ack_bytes)) owes_ack_ = true;
-  if (ack_due_ == Instant::never()) ack_due_ = now + ack_delay;
+  if (ack_due_ == Instant::never()) ack_due_ = now.next_beat(ack_delay);
   return {};
 }
 
@@ -41,6 +41,7 @@ std::optional<LinkRefusal> ReceiveWindow::begin(BytesView body) {
   if (total_ > 0 || in.empty() || total <= in.left()) return LinkRefusal::malformed;
   if (total > message_bytes_) return LinkRefusal::message_too_long;
   total_ = total;
+  begun_.reserve(total);
   begun_ = in.rest();
   return {};
 }

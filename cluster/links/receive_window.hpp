@@ -18,7 +18,7 @@
 
 namespace naru::cluster {
 
-// An acknowledgement waits this long for more to acknowledge, or for so many bytes.
+// An acknowledgement waits up to this long for more to acknowledge, or for so many bytes.
 inline constexpr Duration ack_delay = Millis{100};
 inline constexpr std::uint32_t ack_bytes = 64u << 10;
 

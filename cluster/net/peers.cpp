@@ -248,7 +248,7 @@ void Peers::on_time() {
     classes[static_cast<std::size_t>(LinkClass::control)]->renew(has_data);
     links.insert(links.end(), classes.begin(), classes.end());
   }
-  Instant next = now + look_again;
+  Instant next = now.next_beat(look_again);
   for (const auto& link : links) {
     link->on_time(now);
     next = std::min(next, link->next_deadline());

@@ -25,6 +25,8 @@ struct Instant {
   Instant operator+(Duration d) const { return {since_start + d}; }
   Instant operator-(Duration d) const { return {since_start - d}; }
   Duration operator-(Instant other) const { return since_start - other.since_start; }
+  // Returns the next multiple of the period. Timers that use it share their wake-ups.
+  Instant next_beat(Duration period) const { return {since_start - since_start % period + period}; }
   static constexpr Instant never() { return {Duration::max()}; }
 };
 

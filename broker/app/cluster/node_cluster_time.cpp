@@ -58,7 +58,8 @@ void NodeCluster::on_time() {
     sync_.send_updates();
   }
   if (std::exchange(facts_changed_, false)) note_facts();
-  timer_.expires_after(PeerLiveness::tick_interval);
+  const Instant done = clock_.now();
+  timer_.expires_after(done.next_beat(PeerLiveness::tick_interval) - done);
   timer_.async_wait([this](const boost::system::error_code& error) {
     if (!error) on_time();
   });

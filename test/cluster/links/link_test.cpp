@@ -167,6 +167,10 @@ TEST_CASE("A silent peer breaks the transport, not the stream, and the lease end
     pass(Millis{50});
     REQUIRE(pair.talk());
   }
+  // The last heartbeat takes a millisecond to arrive.
+  pass(Millis{500});
+  pair.now = pair.now + Millis{1};
+  REQUIRE(pair.talk());
   CHECK_FALSE(pair.one.link->is_broken());
   const Instant leased = pair.one.link->leased_until();
   CHECK(leased > pair.now + Seconds{1});
