@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/replication/host/timed_blocks.hpp"
+#include "broker/replication/log/proposal_batcher.hpp"
 #include "cluster/lanes/replica_plan.hpp"
 #include "storage/base/tagged.hpp"
 
@@ -91,6 +92,10 @@ bool Replication::on_frame(MemberNumber from, BytesView bytes) {
     GroupId id = 0;
     peer::Message message;
     if (!peer::decode_message(encoded, id, message)) return false;
+    if (const auto* const beat = std::get_if<peer::Beat>(&message)) {
+      return read_beat(
+          *beat, [&](GroupId group, peer::Message& row) { receive(from, group, row, shift); });
+    }
     receive(from, id, message, shift);
     return true;
   });
@@ -119,7 +124,7 @@ void Replication::receive(MemberNumber from, GroupId id, peer::Message& message,
     } else if constexpr (std::is_same_v<Kind, peer::SharedPayload> ||
                          std::is_same_v<Kind, peer::PayloadMissing>) {
       replicas_.payloads().on(from, std::move(each));
-    } else {
+    } else if constexpr (!std::is_same_v<Kind, peer::Beat>) {
       controller_.on(from, each);
     }
   };
@@ -134,12 +139,14 @@ bool Replication::on_mail(MemberNumber from, BytesView bytes) {
 }
 
 void Replication::meet(MemberNumber peer) {
+  quiet_ticks_ = 0;
   peers_.set(peer, true, host().now());
   leadership_.meet(peer);
 }
 
 void Replication::lose(MemberNumber peer) {
   if (peers_.reaches(peer)) peers_.set(peer, false, host().now());
+  quiet_ticks_ = 0;
   leadership_.tick(has_majority());
   leadership_.lose(peer);
 }
@@ -160,46 +167,55 @@ bool Replication::has_majority() const {
 // ---- this node ---------------------------------------------------------------------------------
 
 void Replication::propose(std::vector<LaneProposal> proposals) {
-  const StoreMillis now = host().store_now();
   PayloadPool& payloads = *parts_->logs.payloads;
   PayloadPool::Interned interned;
-  std::set<Bytes> missing;
+  std::optional<storage::Packing> packing;
+  if (directory_.supports(Feature::entry_batches))
+    packing = storage::packing_of(directory_.format_version);
+  ProposalBatcher batcher{replicas_, outbox_, payloads, host().store_now(), packing};
   for (LaneProposal& each : proposals) {
-    raft::Group& group = replicas_.touch(each.lane).group;
+    const raft::Group& group = replicas_[each.lane].group;
     // Otherwise the shard is about to drop the lane, with these records.
     if (!group.accepts_proposals() || group.term() != each.term ||
         !leadership_.serves(each.lane, each.term)) {
       continue;
     }
     if (!each.detached.empty()) payloads.name_payloads(each, interned);
-    auto data = std::make_shared<Bytes>();
-    data->reserve(each.records.bytes().size() + 2 * ByteWriter::leb_bytes_max);
-    encode_fields(LaneEntry{now, std::move(each.records)}, *data);
-    auto attachment = each.detached.empty() ? nullptr : payloads.attach(*data, missing);
-    group.propose(std::move(data), now, std::move(attachment));
+    batcher.add(each);
   }
-  NARU_CHECK(missing.empty());
+  batcher.finish();
 }
 
+// Raft's timers and the reports run at each tick. While no group has work, the passes that plan
+// changes run less often.
 void Replication::tick() {
+  constexpr std::uint64_t ticks_until_quiet = 20, ticks_per_quiet_pass = 5;
   ShardRoutes& routes = parts_->context.routes;
   routes.begin_turn();
   routes.end_turn();
-  for (LaneReplica& lane : parts_->lanes) lane.release_postponed();
-  replicas_.tick();
+  ++quiet_ticks_;
+  const bool plans = quiet_ticks_ < ticks_until_quiet || quiet_ticks_ % ticks_per_quiet_pass == 0;
+  if (plans) {
+    for (LaneReplica& lane : parts_->lanes) lane.release_postponed();
+  }
+  replicas_.tick(plans);
   reports_.tick(directory_);
-  restarts_.tick(directory_);
-  steering_.tick(directory_);
-  sender_.tick(directory_);
+  if (plans) {
+    restarts_.tick(directory_);
+    steering_.tick(directory_);
+    sender_.tick(directory_);
+  }
   receiver_.tick();
   controller_.tick();
-  leadership_.tick(has_majority());
+  leadership_.tick(has_majority(), plans);
 }
 
 void Replication::pump(bool starts_write) {
   parts_->context.packing = storage::packing_of(directory_.format_version);
   replicas_.compress_blocks(parts_->context.packing);
+  if (directory_.supports(Feature::entry_batches)) outbox_.enable_beats();
   const std::vector<GroupId> touched = replicas_.flush();
+  if (!touched.empty()) quiet_ticks_ = 0;
   std::vector<LaneCommit>& commits = parts_->context.commits;
   if (!commits.empty()) host().report_commits(std::exchange(commits, {}));
   if (starts_write) replicas_.write();
@@ -269,22 +285,28 @@ ReplicationStatus Replication::status() const {
       status.removed.push_back(each.number);
   }
   status.groups.reserve(cluster::group_count);
+  const Instant now = host().now();
+  const auto is_reached = [&](MemberNumber each) { return peers_.reaches(each); };
   for (GroupId id = 0; id < cluster::group_count; ++id) {
     const auto& [leader, claim, since, is_missed] = leadership_.known(id);
     if (leader == 0 && id != cluster::cluster_log &&
-        (is_missed || host().now() - since > 2 * settings().raft.election_timeout))
+        (is_missed || now - since > 2 * settings().raft.election_timeout))
       status.has_outage = true;
     const std::vector<MemberNumber>& planned = directory_.groups[id].replicas;
-    const bool is_complete =
-        leader != 0 && claim.in_sync == planned && claim.configuration.voters == planned &&
-        std::ranges::all_of(planned, [this](MemberNumber each) { return peers_.reaches(each); });
+    const bool is_complete = leader != 0 && claim.in_sync == planned &&
+                             claim.configuration.voters == planned &&
+                             std::ranges::all_of(planned, is_reached);
     const raft::Group& own = replicas_[id].group;
     status.highest_term =
         std::max({status.highest_term, own.term(), claim.term, directory_.groups[id].restart.term});
     const raft::Configuration& configuration =
         claim.term == 0 && own.is_complete() ? own.log().configuration() : claim.configuration;
-    status.groups.push_back({leader, configuration.voters, claim.in_sync, is_complete,
-                             replicas_.applied_to_copy(id), own.commit()});
+    status.groups.push_back({leader,
+                             {configuration.voters.begin(), configuration.voters.end()},
+                             {claim.in_sync.begin(), claim.in_sync.end()},
+                             is_complete,
+                             replicas_.applied_to_copy(id),
+                             own.commit()});
   }
   return status;
 }

@@ -56,7 +56,10 @@ class Replication {
   // See Replica::is_damaged.
   void set_damaged(LaneId lane, bool is_damaged);
   // See ReplicaWriter::purge().
-  void purge_logs(std::function<void()> done) { replicas_.purge_logs(std::move(done)); }
+  void purge_logs(std::function<void()> done) {
+    quiet_ticks_ = 0;
+    replicas_.purge_logs(std::move(done));
+  }
   Controller& controller() { return controller_; }
 
   void tick();
@@ -98,6 +101,7 @@ class Replication {
   LaneRestarts restarts_;
   ReplicaSteering steering_;
   Controller controller_;
+  std::uint64_t quiet_ticks_ = 0;  // Since a group had work, or a peer came or went.
 };
 
 }  // namespace naru::broker

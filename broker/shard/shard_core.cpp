@@ -5,6 +5,7 @@
 
 #include "broker/session/context/planted_fault.hpp"
 #include "broker/session/front/front.hpp"
+#include "broker/session/hop/joined_report.hpp"
 #include "broker/session/hop/live_batch.hpp"
 #include "broker/session/leader/lane_groups.hpp"
 #include "broker/session/leader/lane_parts.hpp"
@@ -38,6 +39,16 @@ bool refuse_if_taken_over(LaneShard& lanes, LaneFleet& fleet, const StoredHop& h
   if (fence.admits(message, hop.repeat, hop.reply)) return false;
   lanes.context().units.refuse(hop.reply);
   return true;
+}
+
+void append_with_report(LaneShard& lanes, LaneFleet& fleet, hop::StreamAppend& record) {
+  hop::StreamAppend report = take_report(record);
+  UnitDraft unit{lanes.context().units};
+  if (lanes.streams().has_room_for(record) && fleet.log_report(report, unit))
+    return lanes.streams().store(record, unit);
+  if (record.reply.number != 0) report.reply.number = record.reply.number |= half_answer;
+  lanes.on(record);
+  fleet.on(report);
 }
 }  // namespace
 
@@ -275,6 +286,7 @@ void ShardCore::on(hop::Forward& forward) {
 void ShardCore::on(hop::StreamAppend& append) {
   beat().note(append);
   if (refuse_if_taken_over(lanes_, fleet(), append)) return;
+  if (!append.report_note.empty()) return append_with_report(lanes_, fleet(), append);
   if (append.stream == state_stream) return fleet().on(append);
   if (append.stream == bridge_stream) return requeue_for_bridge(*this, append);
   lanes_.on(append);

@@ -319,7 +319,7 @@ void Group::install_snapshot(Position position, Configuration configuration) {
 
 // ---- leading -----------------------------------------------------------------------------------
 
-Index Group::propose(SharedBytes data, std::uint64_t time,
+Index Group::propose(EntryData data, std::uint64_t time,
                      std::shared_ptr<const Attachment> attachment) {
   NARU_CHECK(accepts_proposals());
   log_.append({state_.term, time, std::move(data), {}, std::move(attachment)});
@@ -408,8 +408,8 @@ void Group::tick_leader(Instant now) {
   const bool has_transfer_failed = leader_->successor != 0 && now >= leader_->transfer_until;
   if (!is_quorum(answering, restored) || has_transfer_failed) return step_down(now);
   if (now < leader_->heartbeat_at) return;
-  // A little early, so that a caller who ticks once per interval never skips one.
-  leader_->heartbeat_at = now + settings_.heartbeat * 9 / 10;
+  // A caller that ticks once per interval never skips a heartbeat, even after a late tick.
+  leader_->heartbeat_at = now.next_beat(settings_.heartbeat);
   for (FollowerProgress& each : leader_->followers) {
     if (!each.rests(log_.last().index, now)) each.request_heartbeat(commit_, now);
   }

@@ -40,7 +40,7 @@ struct Stored {
 struct Unsaved {
   std::optional<State> state;
   Index first = 0;
-  std::vector<Entry> entries;  // They replace the stored ones from `first` on.
+  Entries entries;  // They replace the stored ones from `first` on.
   // All earlier entries are void. `state` alone does not show that if a snapshot was installed
   // before the erasure was saved.
   bool erases_log = false;
@@ -87,7 +87,7 @@ class Group {
   // Returns true if this replica leads and is not transferring its leadership.
   bool accepts_proposals() const { return leader_ && leader_->successor == 0; }
   // Returns the entry's index. REQUIRES: accepts_proposals().
-  Index propose(SharedBytes data, std::uint64_t time,
+  Index propose(EntryData data, std::uint64_t time,
                 std::shared_ptr<const Attachment> attachment = nullptr);
   // Returns false, and changes nothing, unless the previous change and an entry of this term are
   // committed, at most one voter is added or removed, and this node stays a voter.
@@ -135,6 +135,7 @@ class Group {
   Index not_pinned() const;
   // REQUIRES: the entries up to `index` are applied.
   void compact(Index index) { log_.compact(std::min(index, log_.synced())); }
+  void detach_old_entries() { log_.detach_old_entries(); }
 
   Role role() const { return role_; }
   Term term() const { return state_.term; }

@@ -60,6 +60,14 @@ void Log::truncate(Index index) {
   }
   synced_ = std::min(synced_, index);
   saving_ = std::min(saving_, index);
+  detached_ = std::min(detached_, index);
+  old_ = std::min(old_, index);
+}
+
+void Log::detach_old_entries() {
+  for (detached_ = std::max(detached_, base_.index); detached_ < old_; ++detached_)
+    entries_[offset_of(detached_ + 1)].data.detach();
+  old_ = last_.index;
 }
 
 void Log::compact(Index index) {

@@ -41,6 +41,9 @@ class Log {
   void truncate(Index index);
   // Removes the entries up to `index`. REQUIRES: they are applied and synced.
   void compact(Index index);
+  // Copies the entries that were here at the previous call out of their batches. bytes() counts
+  // only the slices, and a log that is kept for long would keep all of those batches.
+  void detach_old_entries();
 
   Index synced() const { return synced_; }
   Index saving() const { return saving_; }  // Entries after it have not been handed out.
@@ -58,6 +61,8 @@ class Log {
   std::size_t bytes_ = 0;
   Index synced_ = 0;
   Index saving_ = 0;
+  Index detached_ = 0;  // No entry up to here is a slice.
+  Index old_ = 0;       // The last index at the previous detach_old_entries().
 };
 
 }  // namespace naru::cluster::raft

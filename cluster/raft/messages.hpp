@@ -13,7 +13,9 @@
 #include <variant>
 #include <vector>
 
-#include "storage/base/bytes.hpp"
+#include <boost/container/small_vector.hpp>
+
+#include "cluster/raft/entry_data.hpp"
 
 namespace naru::cluster::raft {
 
@@ -62,7 +64,7 @@ struct Entry {
   // When it was proposed, by the clock of the node that holds it. Raft never reads it; the caller
   // converts it when an entry arrives.
   std::uint64_t time = 0;
-  SharedBytes data;  // Null in the entries that Raft appends itself.
+  EntryData data;  // Null in the entries that Raft appends itself.
   std::optional<Configuration> configuration;
   std::shared_ptr<const Attachment> attachment{};
 
@@ -75,6 +77,20 @@ struct Entry {
   template <class Archive>
   void fields(Archive& a) {
     a(term, time, data, configuration);
+  }
+};
+
+// Encoded as a list. A message or a save of one group has few entries, however busy the node is.
+struct Entries : boost::container::small_vector<Entry, 2> {
+  using boost::container::small_vector<Entry, 2>::small_vector;
+
+  void fields(Encoder& encode) const {
+    encode(size());
+    for (const Entry& each : *this) encode(each);
+  }
+  void fields(Decoder& decode) {
+    std::size_t count = 0;
+    for (decode(count); count != 0 && decode.ok(); --count) decode(emplace_back());
   }
 };
 
@@ -109,7 +125,7 @@ struct Append {
   Index commit = 0;
   Index last = 0;        // Of the leader's log.
   Index replicated = 0;  // Every replica has the log up to here, so it can be compacted.
-  std::vector<Entry> entries;
+  Entries entries;
 
   template <class Archive>
   void fields(Archive& a) {

@@ -13,12 +13,31 @@
 
 namespace naru {
 
+// As ByteWriter::block(), for what write(out) appends. A block of 128 to 16,383 bytes is not moved.
+template <class Write>
+void emplace_block(Bytes& out, const Write& write) {
+  constexpr std::size_t usual_length_bytes = 2;
+  const std::size_t start = out.size();
+  out.append(usual_length_bytes, '\0');
+  write(out);
+  Bytes length;
+  ByteWriter{length}.leb(out.size() - start - usual_length_bytes);
+  out.replace(start, usual_length_bytes, length);
+}
+
 class Blocks {
  public:
   void add(BytesView block) {
     ByteWriter{bytes_}.block(block);
     ++size_;
   }
+  // Adds the block that write(Bytes&) appends to its argument.
+  template <class Write>
+  void emplace(const Write& write) {
+    emplace_block(bytes_, write);
+    ++size_;
+  }
+  void reserve(std::size_t bytes) { bytes_.reserve(bytes); }
   void clear() {
     bytes_.clear();
     size_ = 0;

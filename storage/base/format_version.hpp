@@ -81,6 +81,8 @@ enum class Feature : std::uint8_t {
   alert_inbox,
   device_search,
   resting_groups,  // An idle Raft group sends heartbeats.
+  entry_batches,   // Each Append carries its own entries, and each replica compresses them.
+  joined_reports,  // A stream record and a report of one message are two hops and two units.
 };
 
 struct FeatureRow {
@@ -143,6 +145,8 @@ inline constexpr auto feature_table = std::to_array<FeatureRow>({
     {Feature::alert_inbox, 4, "sorting or filtering open alerts"},
     {Feature::device_search, 4, "finding devices by a part of a tag, or filtering positions"},
     {Feature::resting_groups, 4, "reporting idle Raft groups"},
+    {Feature::entry_batches, 4, "replicating the entries of many lanes as one batch"},
+    {Feature::joined_reports, 4, "joining a report to its stream record"},
 });
 
 static_assert(

@@ -56,6 +56,7 @@ class Batch {
     raw_.append(other.raw_);
     count_ += other.count_;
   }
+  void reserve(std::size_t bytes) { raw_.reserve(bytes); }
   void clear() {
     raw_.clear();
     count_ = 0;

@@ -5,16 +5,16 @@
 
 namespace naru::storage {
 
-void encode_record(const Record& record, Bytes& out) {
-  out.assign({static_cast<char>(record_version), '\0'});
+void append_record(const Record& record, Bytes& out) {
+  const std::size_t head = out.append({static_cast<char>(record_version), '\0'}).size();
   encode_fields(record.head, out);
-  out[1] = static_cast<char>(out.size() - 2);  // The head's length, which is below 128.
+  out[head - 1] = static_cast<char>(out.size() - head);  // The head's length, which is below 128.
   encode_variant(record.body, out);
 }
 
 Bytes encode_record(const Record& record) {
   Bytes out;
-  encode_record(record, out);
+  append_record(record, out);
   return out;
 }
 

@@ -51,7 +51,7 @@ inline const CommandRow* command_of(const Record& record) {
 }
 
 Bytes encode_record(const Record& record);
-void encode_record(const Record& record, Bytes& out);  // Overwrites `out`.
+void append_record(const Record& record, Bytes& out);
 bool decode_record(BytesView bytes, Record& record);
 
 }  // namespace naru::storage

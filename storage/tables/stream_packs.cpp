@@ -123,6 +123,7 @@ std::optional<StreamRecordKey> StreamRecordKey::parse(BytesView key) {
 
 void StreamPacker::add(std::uint64_t offset, BytesView fields) {
   if (offset != last_.offset + 1 || plain_.size() + fields.size() > bytes_max_) flush();
+  plain_.reserve(bytes_max_ + bytes_max_ / 8);
   ByteWriter writer{plain_};
   writer.leb(1 + fields.size());
   writer.u8(static_cast<std::uint8_t>(Packing::none));

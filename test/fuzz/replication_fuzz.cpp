@@ -9,11 +9,12 @@
 
 #include "broker/app/store/cluster_restore.hpp"
 #include "broker/replication/apply/telemetry_run.hpp"
-#include "broker/replication/host/peer_messages.hpp"
+#include "broker/replication/host/beat_table.hpp"
 #include "broker/replication/host/timed_blocks.hpp"
 #include "broker/replication/log/log_rows.hpp"
 #include "broker/session/peer/cluster_clock.hpp"
 #include "storage/base/check.hpp"
+#include "storage/base/tagged.hpp"
 #include "storage/kv/mem_kv.hpp"
 #include "storage/tables/schema.hpp"
 #include "storage/tables/stream_packs.hpp"
@@ -27,7 +28,12 @@ void as_frame(BytesView bytes) {
     peer::Message message;
     if (!peer::decode_message(encoded, group, message)) return false;
     NARU_CHECK(group < cluster::group_count);
-    return true;
+    const auto* const beat = std::get_if<peer::Beat>(&message);
+    return beat == nullptr || read_beat(*beat, [](cluster::GroupId id, peer::Message& row) {
+             NARU_CHECK(id < cluster::group_count);
+             Bytes read;  // Encoding it reads every slice.
+             encode_variant(row, read);
+           });
   });
 }
 

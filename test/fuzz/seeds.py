@@ -187,6 +187,17 @@ def gossip():
     return [news + struct.pack(">BH", kind, len(row)) + row for kind, row in enumerate(rows, 1)]
 
 
+def replication():
+    """A frame with a beat, and a block with a batch. Each has one entry of four bytes."""
+    batch = b"\5\1data"
+    rows = bytes([14, 3, 2, 9, 9, 10, 8, 1, 0, 0, 4, 17, 3, 9])
+    beat = b"\1\0\x12\1\7" + batch + bytes([len(rows)]) + rows
+    batches = b"\1" + batch + b"\1\0\0\0\0\4"
+    block = bytes([1, 1, 7, 0, 1, 1, 3, 7, 0, 0, 0, 0])
+    return [b"\7\1" + bytes([len(beat)]) + beat,
+            b"\4" + struct.pack(">I", len(batches)) + batches + block]
+
+
 def srv_answer():
     """RFC 2782; the names of the answer point into the question."""
     question = b"\5_naru\4_udp\5fleet\0" + struct.pack(">HH", 33, 1)
@@ -244,6 +255,7 @@ SEEDS = {
     "mqtt": (mqtt, "check_will_properties"),
     "protobuf": (protobuf, "append_json_text"),
     "provisioning": (provisioning, "parse_certificate"),
+    "replication": (replication, "read_beat"),
     "rule": (rule, "iso_time"),
     "saved_file": (lambda: [*saved_file(), *tag_sheets()], "choose_notations"),
     "service_response": (service_response, "check_denying_object"),

@@ -94,8 +94,9 @@ Answer list_lanes(Call call) {
     if (!key.empty() && cluster::lane_of(key) != lane) continue;
     lanes.push_back({{"lane", lane}, {"node", homes[lane]}});
     if (!status) continue;
-    lanes.back()["replicas"] = status->groups[lane].voters;
-    lanes.back()["in_sync"] = status->groups[lane].in_sync;
+    const LaneStatus& group = status->groups[lane];
+    lanes.back()["replicas"] = std::vector(group.voters.begin(), group.voters.end());
+    lanes.back()["in_sync"] = std::vector(group.in_sync.begin(), group.in_sync.end());
   }
   co_return reply(json);
 }

@@ -160,7 +160,10 @@ void LaneAlerts::store(LaneState& lane, BytesView device, WatchDraft draft, Unit
   // The first definition can be deleted again before a tick has seen it. The lane needs a scan
   // then.
   auto& scanned_for = lanes_[lane.lane()].scanned_for;
-  if (scanned_for != context_.settings.fleet.alerts) scanned_for.reset();
+  if (scanned_for != context_.settings.fleet.alerts) {
+    scanned_for.reset();
+    idle_for_.reset();
+  }
   Device& known = remember(lane.lane(), device);
   if (draft.backlog) known.backlog_due = draft.backlog->due;
   wake_by(lane.lane(), device, known, std::min(draft.watch.next_wake(), known.backlog_due));
@@ -233,6 +236,7 @@ void LaneAlerts::forget(LaneId lane, BytesView device) {
 
 void LaneAlerts::wake_by(LaneId lane, BytesView id, Device& device, UptimeMillis time) {
   if (time >= device.wake) return;
+  idle_for_.reset();
   lanes_[lane].wakes.erase({std::exchange(device.wake, time), Bytes{id}});
   lanes_[lane].wakes.emplace(time, id);
 }
@@ -297,12 +301,17 @@ void LaneAlerts::tick() {
   if (!context_.room.sessions || !settings.fleet.are_definitions_confirmed ||
       !settings.cluster.supports(Feature::alerts))
     return;
+  if (std::exchange(idle_for_, settings.fleet.alerts) == settings.fleet.alerts) return;
   std::size_t woken = 0;
   for (std::size_t i = 0; i < cluster::lane_count && woken < alert_wakes_per_tick; ++i) {
     const LaneId id =
         std::exchange(next_lane_, static_cast<LaneId>((next_lane_ + 1U) % cluster::lane_count));
-    if (!context_.lanes[id] || !context_.decides(id)) continue;
+    if (!context_.lanes[id]) continue;
+    // A lane of another leader comes through begin(), but these can return without it.
+    if (context_.closed.test(id) || settings.leader_of(id) == nowhere) idle_for_.reset();
+    if (!context_.decides(id)) continue;
     Lane& lane = lanes_[id];
+    if (!lane.wakes.empty()) idle_for_.reset();
     if (lane.scanned_for != settings.fleet.alerts) {
       lane.scanned_for = settings.fleet.alerts;
       wake_all(context_.led(id));

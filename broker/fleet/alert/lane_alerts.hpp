@@ -60,7 +60,10 @@ class LaneAlerts {
   // Clears the open alerts. The caller deletes the rows in the same unit.
   void on_device_erased(LaneState& lane, BytesView device, UnitDraft& unit);
   void on_row_settled(LaneState& lane, DeviceRowName name, bool has_failed);
-  void begin(const LaneState& lane) { lanes_[lane.lane()] = {}; }
+  void begin(const LaneState& lane) {
+    lanes_[lane.lane()] = {};
+    idle_for_.reset();
+  }
   // Call every 50 ms. REQUIRES: no loaded watch is waiting to be stored.
   void tick();
 
@@ -126,6 +129,8 @@ class LaneAlerts {
   UptimeMillis uptime_ = 0;
   StoreMillis ticked_at_ = 0;
   LaneId next_lane_ = 0;  // Where the next tick begins, if the last one used up its budget.
+  // Set while every lane is scanned for these definitions and has no timer.
+  std::optional<std::shared_ptr<const AlertSet>> idle_for_;
 };
 
 }  // namespace naru::broker

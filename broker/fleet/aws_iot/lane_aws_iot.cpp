@@ -44,13 +44,13 @@ void LaneAwsIot::on_resumed(BytesView device) {
 }
 
 void LaneAwsIot::on_command_written(LaneState& lane, const CommandRow& command, UnitDraft& unit) {
-  replies_.begin_write(command.device);
+  replies_.begin_command_write(lane.lane(), command.device);
   const CommandState state = state_of(command);
   if (has_ended(state) && state != CommandState::superseded) jobs_.add_event(lane, command, unit);
 }
 
 void LaneAwsIot::on_command_settled(LaneState& lane, const CommandRow& command, bool has_failed) {
-  replies_.settle(command.device, has_failed);
+  replies_.settle_command(lane.lane(), command.device, has_failed);
   if (!has_failed) jobs_.on_committed(lane, command);
 }
 

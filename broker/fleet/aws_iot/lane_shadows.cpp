@@ -76,7 +76,6 @@ ShadowIndex LaneShadows::load_index(BytesView thing) const {
 
 void LaneShadows::put(ShadowName shadow, Bytes row, UnitDraft& unit) {
   rows_.put(lane_of_thing(shadow.thing), ShadowRow{shadow}.name(), std::move(row), unit);
-  replies_.begin_write(shadow.thing);
 }
 
 void LaneShadows::put_index(BytesView thing, const ShadowIndex& index, UnitDraft& unit) {

@@ -116,8 +116,6 @@ void DeviceErasure::erase_all(LaneState& lane, LaneParts& parts, LaneFleet& flee
   for (const auto& [kind, id] : parts.rows.names_of(lane, scope_.device)) {
     count_device_row(kind, *parts.rows.latest(lane, {kind, id}), report_);
     parts.rows.put(lane, {kind, id}, {}, unit);
-    if (kind == DeviceRowKind::state || kind == DeviceRowKind::shadow)
-      fleet.replies().begin_write(scope_.device);
   }
   was_connected_ = was_connected_ || parts.clients.find(scope_.device) != nullptr;
   parts.clients.forget(lane, scope_.device, unit);
@@ -139,7 +137,6 @@ void DeviceErasure::erase_range(LaneState& lane, LaneParts& parts, LaneFleet& fl
       if (erase_state_values(state, times, report_)) ++state.version;
       // Also without a removal: the stored document can have values that logged changes replace.
       parts.rows.put(lane, {kind, id}, storage::encode_row(state), unit);
-      fleet.replies().begin_write(scope_.device);
     }
   }
   const LaneAlerts::Erased erased =

@@ -4,23 +4,38 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/session/leader/device_rows.hpp"
 #include "broker/session/publish/publisher.hpp"
 
 namespace naru::broker {
 
 void DeviceReplies::add(BytesView device, Reply reply) {
-  auto& pending = after_writes_.of(device);
-  const auto writes = pending.find(device);
-  (writes == pending.end() ? ready_ : writes->second.back()).push_back(std::move(reply));
+  const LaneId lane = cluster::lane_of(device);
+  TextMap<Held>& devices = held_[lane];
+  const auto held = devices.find(device);
+  const std::size_t writes =
+      rows_.pending_documents(lane, device) + (held == devices.end() ? 0 : held->second.commands);
+  if (writes == 0) return ready_.push_back(std::move(reply));
+  devices[Bytes{device}].replies.emplace_back(writes, std::move(reply));
 }
 
-void DeviceReplies::settle(BytesView device, bool has_failed) {
-  auto& pending = after_writes_.of(device);
-  const auto writes = pending.find(device);
-  if (writes == pending.end()) return;
-  if (!has_failed) std::ranges::move(writes->second.front(), std::back_inserter(ready_));
-  writes->second.erase(writes->second.begin());
-  if (writes->second.empty()) pending.erase(writes);
+void DeviceReplies::settle(LaneId lane, BytesView device, bool has_failed) {
+  TextMap<Held>& devices = held_[lane];
+  const auto held = devices.empty() ? devices.end() : devices.find(device);
+  if (held == devices.end()) return;
+  auto& [commands, replies] = held->second;
+  for (auto& [writes, reply] : replies) {
+    if (--writes == 0 && !has_failed) ready_.push_back(std::move(reply));
+  }
+  std::erase_if(replies, [](const auto& each) { return each.first == 0; });
+  if (commands == 0 && replies.empty()) devices.erase(held);
+}
+
+void DeviceReplies::settle_command(LaneId lane, BytesView device, bool has_failed) {
+  const auto held = held_[lane].find(device);
+  if (held == held_[lane].end() || held->second.commands == 0) return;
+  --held->second.commands;
+  settle(lane, device, has_failed);
 }
 
 bool DeviceReplies::is_wanted(BytesView topic) { return publisher_.is_wanted(topic); }

@@ -11,6 +11,7 @@
 
 namespace naru::broker {
 
+class DeviceRows;
 class Publisher;
 
 class DeviceReplies {
@@ -24,23 +25,30 @@ class DeviceReplies {
     bool is_guarded = false;
   };
 
-  DeviceReplies(LaneContext& context, Publisher& publisher)
-      : context_(context), publisher_(publisher) {}
+  DeviceReplies(LaneContext& context, const DeviceRows& rows, Publisher& publisher)
+      : context_(context), rows_(rows), publisher_(publisher) {}
 
-  // Each begin_write() needs one settle(). The messages after a failed write are dropped.
-  void begin_write(BytesView device) { after_writes_.of(device)[Bytes{device}].emplace_back(); }
-  void settle(BytesView device, bool has_failed);
+  // Call when a write of the device's state or of a shadow has ended. The messages that were added
+  // after a failed write, and before the next one, are dropped.
+  void settle(LaneId lane, BytesView device, bool has_failed);
+  // A write of a command holds messages too. Each begin_command_write() needs one settle_command().
+  void begin_command_write(LaneId lane, BytesView device) { ++held_[lane][Bytes{device}].commands; }
+  void settle_command(LaneId lane, BytesView device, bool has_failed);
   void add(BytesView device, Reply reply);
   bool is_wanted(BytesView topic);
 
   void end_turn(LiveSink& live);
 
  private:
+  struct Held {
+    std::size_t commands = 0;                            // The writes that are pending.
+    std::vector<std::pair<std::size_t, Reply>> replies;  // Each with the writes that it awaits.
+  };
+
   LaneContext& context_;
+  const DeviceRows& rows_;
   Publisher& publisher_;
-  // By device, one list for each of its pending writes.
-  LaneLocal<std::map<Bytes, std::vector<std::vector<Reply>>, std::less<>>> after_writes_{
-      context_.leading};
+  LaneLocal<TextMap<Held>> held_{context_.leading};  // By device.
   std::vector<Reply> ready_;
 };
 

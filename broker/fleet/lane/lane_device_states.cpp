@@ -83,7 +83,6 @@ void LaneDeviceStates::write(Draft& draft, UnitDraft& unit) {
   write_fixes(draft, unit);
   rows_.put(draft.lane, {DeviceRowKind::state, draft.device}, storage::encode_row(draft.state),
             unit);
-  replies_.begin_write(draft.device);
   write_watch(draft, unit);
   const Bytes delta = draft.state.delta_json();
   if (delta != draft.old_delta && clients_.find_device(draft.device) != nullptr) {
@@ -142,11 +141,12 @@ void LaneDeviceStates::write_and_announce(Draft& draft, UnitDraft& unit) {
   }
 }
 
-bool LaneDeviceStates::log_report(const hop::StreamAppend& report, const Evidence& evidence) {
+bool LaneDeviceStates::log_report(const hop::StreamAppend& report, const Evidence& evidence,
+                                  UnitDraft& unit) {
   if (!context_.settings.cluster.supports(Feature::logged_reports)) return false;
   const WallMillis time = evidence.measured_at;
   if (!is_fit(evidence) || (time != 0 && time < year_2010)) return false;
-  LaneState& lane = context_.led(cluster::lane_of(report.key));
+  LaneState& lane = context_.led(report.lane);
   const Bytes* const row = rows_.latest(lane, {DeviceRowKind::state, report.key});
   if (row == nullptr || is_watched(report.key) || runs_.follows(report.key)) return false;
   DeviceState head;
@@ -168,11 +168,8 @@ bool LaneDeviceStates::log_report(const hop::StreamAppend& report, const Evidenc
     sample->compare(differ_.replaced(), context_.wall - std::min(context_.wall, written_at));
     if (!alerts_.is_ordinary(lane, report.key, *sample, differ_.replaced())) return false;
   }
-  UnitDraft unit{context_.units};
   rows_.change_state(lane, *row, {report.key, version, *edits}, unit);
-  replies_.begin_write(report.key);
   if (sample) alerts_.on_logged_report(lane, report.key, *sample, unit);
-  acknowledge(report, unit);
   return true;
 }
 
@@ -233,7 +230,6 @@ StateVerdict LaneDeviceStates::erase(BytesView device, std::uint64_t request) {
   UnitDraft unit{context_.units};
   erase_companions(draft, unit);
   rows_.put(draft.lane, {DeviceRowKind::state, device}, {}, unit);
-  replies_.begin_write(device);
   unit.request(request);
   unit.submit(true);
   return {state_ok, draft.state.json(device)};

@@ -98,9 +98,9 @@ class LaneDeviceStates {
   void erase_companions(const Draft& draft, UnitDraft& unit);
   // Writes, and reports the change to the device protocols.
   void write_and_announce(Draft& draft, UnitDraft& unit);
-  // Logs a report as a change and answers it. Returns false, and does nothing, unless the report
+  // Adds a report to the unit as a change. Returns false, and does nothing, unless the report
   // is fit, is ordinary for StateDiffer, and nothing watches the document.
-  bool log_report(const hop::StreamAppend& report, const Evidence& evidence);
+  bool log_report(const hop::StreamAppend& report, const Evidence& evidence, UnitDraft& unit);
   bool is_watched(BytesView device) const;  // See DeviceProtocol::watches_state().
   bool refuse_if_disk_full(const hop::StreamAppend& append);
   // Answers the append when the unit is committed, or at once if the unit is empty.

@@ -3,6 +3,7 @@
 
 #include <utility>
 #include "broker/fleet/device/state_condition.hpp"
+#include "broker/session/hop/state_request.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "broker/session/topics/device_topics.hpp"
 
@@ -27,7 +28,7 @@ LaneFleet::LaneFleet(LaneContext& context, DeviceRows& rows, const LaneClients& 
                      Publisher& publisher)
     : context_(context),
       commands_(commands),
-      replies_(context, publisher),
+      replies_(context, rows, publisher),
       presence_(context, rows, clients, streams, outboxes, publisher, enabled_),
       index_(context, clients, presence_),
       alerts_(context, rows, streams, outboxes, publisher),
@@ -63,6 +64,12 @@ void LaneFleet::on(hop::StreamAppend& append) {
   context_.units.refuse(append.reply);
 }
 
+bool LaneFleet::log_report(const hop::StreamAppend& report, UnitDraft& unit) {
+  if (!context_.room.sessions) return false;
+  presence_.on_report(report);
+  return telemetry_.log(report, head_of_report(report), unit);
+}
+
 void LaneFleet::add_guard_times(BytesView device, const CommandGuard& guard,
                                 MeasurementTimes& times) {
   const LaneDeviceStates::Draft* const unwritten = telemetry_.unwritten(device);
@@ -92,7 +99,9 @@ void LaneFleet::on_row_settled(LaneState& lane, DeviceRowName name, bool has_fai
   if (name.kind == DeviceRowKind::tags && !has_failed && context_.decides(lane.lane()))
     commands_.on_state(lane, name.id);
   if (name.kind != DeviceRowKind::state && name.kind != DeviceRowKind::shadow) return;
-  replies_.settle(name.device(), has_failed);
+  // The key of a state is the whole id, which may contain a zero byte.
+  replies_.settle(lane.lane(), name.kind == DeviceRowKind::state ? name.id : name.device(),
+                  has_failed);
   if (has_failed || !context_.decides(lane.lane())) return;
   guards_.on_state(name.device());
   commands_.on_state(lane, name.device());

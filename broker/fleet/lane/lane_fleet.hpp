@@ -23,6 +23,9 @@ class LaneFleet final : public DeviceEvents, public CommandDelivery {
   // which can come from a node that has enabled one earlier than this node.
   void connect(DeviceProtocols all, DeviceProtocols enabled);
   void on(hop::StreamAppend& append);
+  // Adds an ordinary report to the caller's unit, and leaves the answer to the caller. Returns
+  // false, and leaves the unit empty, if the report needs on().
+  bool log_report(const hop::StreamAppend& report, UnitDraft& unit);
 
   LanePresence& presence() { return presence_; }
   LaneAlerts& alerts() { return alerts_; }

@@ -103,7 +103,7 @@ std::uint64_t LaneReplica::oldest_journal_number() const {
 
 // ---- preparing ---------------------------------------------------------------------------------
 
-bool LaneReplica::defer_entry(const SharedBytes& data) {
+bool LaneReplica::defer_entry(const raft::EntryData& data) {
   storage::RecordHead last;
   const bool can_wait = TimedBlocks{*data}.each([&](BytesView bytes) {
     const std::optional<storage::RecordView> record = storage::RecordView::parse(bytes);
@@ -112,18 +112,18 @@ bool LaneReplica::defer_entry(const SharedBytes& data) {
   });
   if (!can_wait || last.term != led_term_) return can_wait;
   context_.tails.add(lane(), {packed_position(last), data});
-  while (reported_ < last.index) report({lane(), led_term_, reported_ + 1}, 0);
+  report_through(last);
   return true;
 }
 
-RowJob LaneReplica::prepare_deferred(TimedEntries&& entries) {
+RowJob LaneReplica::prepare_deferred(std::span<const TimedEntry> entries) {
   struct Values {
-    TimedEntries entries;
+    std::span<const TimedEntry> entries;
     std::vector<Prepared> runs{};  // An empty one stands for the next of `others`.
     std::vector<std::pair<BytesView, storage::TimeShift>> others{};
     bool is_readable = true;
   };
-  const auto values = std::make_shared<Values>(Values{std::move(entries)});
+  const auto values = std::make_shared<Values>(Values{entries});
   const auto encode = [values, id = lane(), packing = context_.packing] {
     for (const auto& timed : values->entries) {
       TimedBlocks entry{*timed.first};
@@ -170,7 +170,8 @@ bool LaneReplica::prepare_chunk(BytesView bytes, const storage::TimeShift& shift
     context_.arrivals.add(each.arrived(lane()));
     incoming_->arrivals.arrivals.push_back(std::move(each));
   }
-  return chunk.records.each([&](BytesView record) {
+  incoming_->records = std::move(chunk.records);
+  return incoming_->records.each([&](BytesView record) {
     const std::optional<NamingRecord> naming = NamingRecord::parse(record);
     return naming ? prepare_broadcast(*naming, shift)
                   : add_to_run(prepared_, lane(), record) || prepare_record(record, shift);
@@ -339,9 +340,9 @@ void LaneReplica::apply(std::span<const storage::CommitOutcome> outcomes) {
       if (number != 0) incoming_->entries.push_back(number);
       continue;
     }
-    if (const TelemetryRun& run = prepared_[i].run; !run.empty()) {
+    if (TelemetryRun& run = prepared_[i].run; !run.empty()) {
       run.apply(*state_, context_.arrivals, context_.host.store_now());
-      for (const storage::RecordHead& head : run.heads()) report(head, 0);
+      report_through(run.last());
     } else {
       apply_record(prepared_[i], number);
       report(prepared_[i].record.head, number);
@@ -350,7 +351,7 @@ void LaneReplica::apply(std::span<const storage::CommitOutcome> outcomes) {
   if (!prepared_.empty()) {
     const Prepared& last = prepared_.back();
     context_.tails.drop_through(
-        lane(), packed_position(last.run.empty() ? last.record.head : last.run.heads().back()));
+        lane(), packed_position(last.run.empty() ? last.record.head : last.run.last()));
   }
   prepared_.clear();
 }
@@ -363,6 +364,11 @@ void LaneReplica::report(const storage::RecordHead& head, std::uint64_t journal_
   if (commits.empty() || commits.back().lane != lane() || commits.back().term != led_term_)
     commits.push_back({lane(), led_term_, {}});
   commits.back().journal_numbers.push_back(journal_number);
+}
+
+void LaneReplica::report_through(const storage::RecordHead& last) {
+  while (last.term == led_term_ && reported_ < last.index)
+    report({lane(), led_term_, reported_ + 1}, 0);
 }
 
 void LaneReplica::apply_record(const Prepared& prepared, std::uint64_t journal_number) {

@@ -39,17 +39,6 @@ struct LaneReplicaContext {
   storage::Packing packing = storage::Packing::none;
 };
 
-// The data of a lane's Raft entry.
-struct LaneEntry {
-  StoreMillis proposed_at = 0;  // By the clock of the leader, which its records use too.
-  Blocks records;
-
-  template <class Archive>
-  void fields(Archive& a) {
-    a(proposed_at, records);
-  }
-};
-
 class LaneReplica final : public StateMachine {
  public:
   LaneReplica(LaneReplicaContext& context, LaneId lane)
@@ -64,8 +53,8 @@ class LaneReplica final : public StateMachine {
   // Releases the journal entries that were kept only for snapshots that have ended.
   void release_postponed();
 
-  bool defer_entry(const SharedBytes& data) override;
-  RowJob prepare_deferred(TimedEntries&& entries) override;
+  bool defer_entry(const raft::EntryData& data) override;
+  RowJob prepare_deferred(std::span<const TimedEntry> entries) override;
   bool prepare_entry(BytesView data, StoreMillis proposed_at) override;
   void prepare_erase() override;
   bool prepare_chunk(BytesView chunk, const storage::TimeShift& shift) override;
@@ -89,12 +78,15 @@ class LaneReplica final : public StateMachine {
     std::vector<OriginRow> origins;
     ArrivalsRow arrivals;                // Until they are written.
     std::vector<std::uint64_t> entries;  // Of the journal, ascending.
+    Blocks records;                      // Of the newest chunk. Its runs point into them.
   };
 
   bool prepare_record(BytesView bytes, const storage::TimeShift& shift);
   static bool add_to_run(std::vector<Prepared>& prepared, LaneId lane, BytesView bytes);
   void share_payload(BytesView name, Prepared& prepared);
   void report(const storage::RecordHead& head, std::uint64_t journal_number);
+  // Reports the records of the led term up to this one, none of which has a journal number.
+  void report_through(const storage::RecordHead& last);
   bool prepare_broadcast(const NamingRecord& naming, const storage::TimeShift& shift);
   void apply_record(const Prepared& prepared, std::uint64_t journal_number);
   void note_arrival(const Prepared& prepared);

@@ -7,8 +7,9 @@
 // No IO. Bounded by `capacity` arrivals for queues and as many for streams.
 #pragma once
 
-#include <deque>
 #include <vector>
+
+#include <boost/container/deque.hpp>
 
 #include "broker/rules/stream_note.hpp"
 #include "broker/session/state/arrived.hpp"
@@ -20,7 +21,7 @@ class RecentArrivals {
   static constexpr std::size_t capacity = 32'768;
 
   void add(Arrived arrived) {
-    std::deque<Arrived>& recent = arrived.stream.empty() ? queues_ : streams_;
+    Queue& recent = arrived.stream.empty() ? queues_ : streams_;
     if (recent.size() == capacity) recent.pop_front();
     recent.push_back(std::move(arrived));
   }
@@ -42,7 +43,12 @@ class RecentArrivals {
   }
 
  private:
-  std::deque<Arrived> queues_, streams_;
+  // std::deque would allocate for every fourth one.
+  using Queue =
+      boost::container::deque<Arrived, void,
+                              boost::container::deque_options_t<boost::container::block_size<256>>>;
+
+  Queue queues_, streams_;
 };
 
 }  // namespace naru::broker

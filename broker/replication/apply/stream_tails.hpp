@@ -11,6 +11,7 @@
 #include <mutex>
 #include <vector>
 #include "cluster/lanes/lane_id.hpp"
+#include "cluster/raft/entry_data.hpp"
 #include "storage/kv/kv_store.hpp"
 
 namespace naru::broker {
@@ -18,8 +19,8 @@ namespace naru::broker {
 class StreamTails {
  public:
   struct Entry {
-    std::uint64_t last = 0;  // The packed cluster::LanePosition of its last record.
-    SharedBytes data;        // This node has proposed it, so its times need no conversion.
+    std::uint64_t last = 0;         // The packed cluster::LanePosition of its last record.
+    cluster::raft::EntryData data;  // This node has proposed it, so its times need no conversion.
   };
 
   // REQUIRES: the lane's earlier records are in the store or here.

@@ -3,7 +3,8 @@
 // TelemetryRun holds consecutive stream records and state changes of one lane, between their commit
 // and the write of their rows. They share a few rows, and none is decoded into a storage::Record.
 //
-// No IO. A value, used by one thread at a time. Bounded by one write.
+// No IO. Used by one thread at a time. It points into the records, which must outlive it. Bounded
+// by one write.
 #pragma once
 
 #include <vector>
@@ -20,18 +21,16 @@ class TelemetryRun {
   // Returns false, and does not take the record, if it is of another kind or needs more than rows:
   // an origin to remember, or an expiry time to convert.
   bool add(const storage::RecordView& record);
-  bool empty() const { return heads_.empty(); }
-  const std::vector<storage::RecordHead>& heads() const { return heads_; }
+  bool empty() const { return appends_.empty() && parts_.empty(); }
+  const storage::RecordHead& last() const { return last_; }
 
   void write(storage::Batch& rows, storage::Packing packing) const;
-  void apply(LaneState& lane, RecentArrivals& arrivals, StoreMillis now) const;
+  // Call it once.
+  void apply(LaneState& lane, RecentArrivals& arrivals, StoreMillis now);
 
  private:
-  struct Slice {  // Of bytes_.
-    std::size_t start = 0, size = 0;
-  };
   struct Append {
-    Slice stream, row, key, note_text;
+    BytesView stream, row, key, note_text;
     StreamLane::Place place;
     std::size_t message_bytes = 0;
     WallMillis received_at = 0;
@@ -41,12 +40,12 @@ class TelemetryRun {
 
   bool add_append(const storage::RecordView& record);
   bool add_changes(const storage::RecordView& record);
-  BytesView text(Slice slice) const { return BytesView{bytes_}.substr(slice.start, slice.size); }
+  const Bytes& join_changes() const;
 
-  std::vector<storage::RecordHead> heads_;
-  Bytes bytes_;
+  storage::RecordHead last_;
   std::vector<Append> appends_;
-  storage::StatesChanged changes_;
+  std::vector<BytesView> parts_;            // Of the state changes.
+  mutable storage::StatesChanged changes_;  // join_changes() fills its bytes.
 };
 
 }  // namespace naru::broker

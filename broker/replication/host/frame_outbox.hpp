@@ -1,6 +1,7 @@
 // broker/replication/host/frame_outbox.hpp
 //
-// FrameOutbox gathers the messages of all groups into one frame for each peer.
+// FrameOutbox gathers the messages of all groups for each peer. The usual ones become one Beat, and
+// the others share a frame that goes before it. Raft allows that change of order.
 //
 // No IO. Used on the replication thread. Bounded by what one pump of Replication produces.
 #pragma once
@@ -8,7 +9,7 @@
 #include <map>
 #include <utility>
 
-#include "broker/replication/host/peer_messages.hpp"
+#include "broker/replication/host/beat_table.hpp"
 #include "broker/replication/host/replication_host.hpp"
 #include "storage/base/archive.hpp"
 
@@ -20,11 +21,19 @@ class FrameOutbox {
 
   // From then on, votes and reports do not wait behind entries. It needs format version 3.
   void enable_urgent_frames() { has_urgent_frames_ = true; }
+  // It needs Feature::entry_batches.
+  void enable_beats() { has_beats_ = true; }
+  // Until the next flush(), an Append can bring this whole batch along.
+  void offer(SharedBatch batch) { fresh_.push_back(std::move(batch)); }
 
+  void add_raft(MemberNumber to, GroupId group, raft::Message& message) {
+    if (has_beats_ && beats_[to].add(group, message, fresh_)) return;
+    std::visit([&](auto& each) { add(to, group, std::move(each)); }, message);
+  }
   void add(MemberNumber to, GroupId group, const peer::Message& message) {
     const Link link{to, has_urgent_frames_ && is_urgent(message)};
     peer::Frame& frame = frames_[link];
-    frame.add(group, message, scratch_);
+    frame.add(group, message);
     if (frame.messages.bytes().size() >= frame_bytes) send(link, frame);
   }
 
@@ -32,6 +41,12 @@ class FrameOutbox {
     for (auto& [link, frame] : frames_) {
       if (frame.messages.size() != 0) send(link, frame);
     }
+    for (auto& [to, writer] : beats_) {
+      if (writer.beat().rows.empty()) continue;
+      host_.send_frame(to, peer::encode_beat_frame(host_.store_now(), writer.beat()));
+      writer.clear();
+    }
+    fresh_.clear();
   }
 
  private:
@@ -56,18 +71,16 @@ class FrameOutbox {
     bytes.reserve(frame.messages.bytes().size() + 2 * ByteWriter::leb_bytes_max);
     encode_fields(frame, bytes);
     frame.messages.clear();
-    if (bytes.size() > 8 * frame_bytes) {  // Their capacity would stay for ever.
-      std::exchange(frame.messages, {});
-      Bytes{}.swap(scratch_);
-    }
+    if (bytes.size() > 8 * frame_bytes) std::exchange(frame.messages, {});  // Frees its capacity.
     if (link.is_urgent) return host_.send_urgent_frame(link.to, std::move(bytes));
     host_.send_frame(link.to, std::move(bytes));
   }
 
   ReplicationHost& host_;
   std::map<Link, peer::Frame> frames_;
-  bool has_urgent_frames_ = false;
-  Bytes scratch_;
+  std::map<MemberNumber, BeatWriter> beats_;
+  std::vector<SharedBatch> fresh_;
+  bool has_urgent_frames_ = false, has_beats_ = false;
 };
 
 }  // namespace naru::broker

@@ -10,11 +10,27 @@ namespace naru::broker {
 
 namespace peer {
 
-void Frame::add(cluster::GroupId group, const Message& message, Bytes& scratch) {
-  scratch.clear();
-  ByteWriter{scratch}.u16(group);
-  encode_variant(message, scratch);
-  messages.add(scratch);
+void Frame::add(cluster::GroupId group, const Message& message) {
+  messages.emplace([&](Bytes& out) {
+    ByteWriter{out}.u16(group);
+    encode_variant(message, out);
+  });
+}
+
+// The length is computed first, so that the batches are copied only once.
+Bytes encode_beat_frame(StoreMillis sent_at, const Beat& beat) {
+  const auto block_bytes = [](std::size_t size) { return ByteWriter::leb_size(size) + size; };
+  std::size_t length = sizeof(cluster::GroupId) + 1 + ByteWriter::leb_size(beat.batches.size()) +
+                       block_bytes(beat.rows.size());
+  for (const Beat::Batch& each : beat.batches)
+    length += ByteWriter::leb_size(each.time) + block_bytes(each.packed->size());
+  Bytes frame;
+  frame.reserve(3 * ByteWriter::leb_bytes_max + length);
+  Encoder{frame}(sent_at, 1U, length);
+  ByteWriter{frame}.u16(cluster::cluster_log);
+  ByteWriter{frame}.u8(static_cast<std::uint8_t>(Message{Beat{}}.index()));
+  encode_fields(beat, frame);
+  return frame;
 }
 
 bool decode_message(BytesView bytes, cluster::GroupId& group, Message& message) {

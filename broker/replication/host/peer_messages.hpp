@@ -192,26 +192,46 @@ struct Rests {
   }
 };
 
+// The usual messages of all groups; see beat_table.hpp.
+struct Beat {
+  struct Batch {
+    StoreMillis time = 0;  // When its entries were proposed.
+    SharedBytes packed;
+    template <class Archive>
+    void fields(Archive& a) {
+      a(time, packed);
+    }
+  };
+  std::vector<Batch> batches;
+  Bytes rows;
+  template <class Archive>
+  void fields(Archive& a) {
+    a(batches, rows);
+  }
+};
+
 // A message's tag is its position in this list. Append only.
 using Message =
     std::variant<cluster::raft::VoteRequest, cluster::raft::VoteResponse, cluster::raft::Append,
                  cluster::raft::AppendResponse, cluster::raft::TimeoutNow, SnapshotChunk,
                  SnapshotAck, Admit, Describe, Remove, PreferLeader, Name, Report, RestartLanes,
-                 SharedPayload, PayloadMissing, SharingChunk, Rests>;
+                 SharedPayload, PayloadMissing, SharingChunk, Rests, Beat>;
 
 // The messages of all groups for one node.
 struct Frame {
   StoreMillis sent_at = 0;
   Blocks messages;
 
-  // `scratch` is overwritten. Reusing it saves an allocation for each message.
-  void add(cluster::GroupId group, const Message& message, Bytes& scratch);
+  void add(cluster::GroupId group, const Message& message);
 
   template <class Archive>
   void fields(Archive& a) {
     a(sent_at, messages);
   }
 };
+
+// Returns the encoded Frame that has only this message.
+Bytes encode_beat_frame(StoreMillis sent_at, const Beat& beat);
 
 // Decodes one of Frame::messages. Returns false if it is malformed.
 bool decode_message(BytesView bytes, cluster::GroupId& group, Message& message);

@@ -54,6 +54,9 @@ void LogCompactor::on_block_written(std::size_t plain_bytes) {
 void LogCompactor::tick() {
   if (purge_ && purge_->stage == Purge::Stage::cutting) cut_logs(*purge_);
   compact();
+  constexpr std::uint64_t ticks_per_detach = 15;  // Most entries are cut within a second.
+  if (++ticks_ % ticks_per_detach != 0) return;
+  for (Replica& replica : replicas_) replica.group.detach_old_entries();
 }
 
 // Every commit waits for a rewrite, so it must be small. Long logs get time to be sent to their

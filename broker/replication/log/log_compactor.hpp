@@ -71,6 +71,7 @@ class LogCompactor {
   std::deque<Segment> segments_;
   PayloadRows payloads_;
   std::optional<Purge> purge_;
+  std::uint64_t ticks_ = 0;
   std::size_t log_bytes_ = 0;  // Of the entries and payloads in memory, as of the last tick.
 };
 

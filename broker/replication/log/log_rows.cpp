@@ -1,6 +1,8 @@
 // broker/replication/log/log_rows.cpp
 #include "broker/replication/log/log_rows.hpp"
 
+#include <map>
+
 #include "storage/tables/compression.hpp"
 #include "storage/tables/packing_store.hpp"
 #include "storage/tables/schema.hpp"
@@ -12,8 +14,33 @@ Error damaged_log(const std::string& what) {
   return {Errc::corrupt, "the replication log is damaged: " + what};
 }
 
+constexpr char batches_tag = 4;  // After the values of storage::Packing.
+
+bool restore_entries(const BlockBatches& stored, LogBlock& block, StoredLogs& logs) {
+  std::vector<SharedBatch> batches;
+  for (const SharedBytes& each : stored.packed) {
+    if (!batches.emplace_back(unpack_batch(each))) return false;
+    batches.back()->packed = nullptr;
+    logs.bytes += batches.back()->plain.size();
+  }
+  for (const auto& [save, entry, slice] : stored.uses) {
+    if (save >= block.saves.size() || entry >= block.saves[save].raft.entries.size()) return false;
+    cluster::raft::EntryData& data = block.saves[save].raft.entries[entry].data;
+    data = slice.in(batches);
+    if (!data) return false;
+    data.detach();  // Most entries are dropped by a later block, and the rest would keep them all.
+  }
+  return true;
+}
+
 bool read_block(std::uint64_t number, BytesView value, StoredLogs& logs) {
   if (logs.is_new()) logs.first_block = logs.next_block = number;
+  BlockBatches batches;
+  if (value.starts_with(batches_tag)) {
+    ByteReader in{value.substr(1)};
+    if (!decode_fields(in.bytes(in.u32()), batches) || !in.ok()) return false;
+    value = in.rest();
+  }
   Bytes plain;
   if (const auto packing = storage::packing_of_row(value); packing != storage::Packing::none) {
     plain = unpack_bytes(packing, value.substr(1)).value_or(Bytes{});
@@ -21,6 +48,7 @@ bool read_block(std::uint64_t number, BytesView value, StoredLogs& logs) {
   }
   LogBlock block;
   if (number != logs.next_block++ || !storage::decode_row(value, block)) return false;
+  if (!restore_entries(batches, block, logs)) return false;
   logs.bytes += value.size();
   for (GroupSave& save : block.saves) {
     if (save.group >= cluster::group_count) return false;
@@ -82,7 +110,7 @@ OriginRow OriginRow::of(const Seen& step) {
 Bytes encode_block(const LogBlock& block) {
   std::size_t bytes = 0;
   for (const GroupSave& save : block.saves) {
-    bytes += sizeof save;
+    bytes += sizeof(cluster::raft::State);
     for (const cluster::raft::Entry& entry : save.raft.entries) bytes += entry.bytes();
   }
   Bytes row = storage::encode_row(LogBlock{});
@@ -99,6 +127,61 @@ void compress_block(Bytes& row, storage::Packing packing) {
   Bytes compressed{static_cast<char>(packing)};
   append_packed(packing, row, compressed);
   if (compressed.size() < row.size()) row = std::move(compressed);
+}
+
+BlockBatches take_batches(LogBlock& block) {
+  struct Found {
+    SharedBytes packed;
+    std::size_t missing_bytes = 0;
+    std::optional<std::size_t> place{};
+  };
+  std::map<const cluster::raft::EntryBatch*, Found> found;
+  for (const GroupSave& save : block.saves) {
+    for (const cluster::raft::Entry& entry : save.raft.entries) {
+      const cluster::raft::EntryBatch* const batch = entry.data.batch();
+      if (batch == nullptr) continue;
+      if (batch->packed) found[batch] = {std::exchange(batch->packed, {}), batch->plain.size()};
+      if (const auto at = found.find(batch); at != found.end())
+        at->second.missing_bytes -= entry.data->size();
+    }
+  }
+  std::erase_if(found, [](const auto& each) {
+    return each.second.missing_bytes != 0 ||
+           storage::packing_of_row(*each.second.packed) == storage::Packing::none;
+  });
+  BlockBatches taken;
+  if (found.empty()) return taken;
+  taken.uses.reserve(block.saves.size());
+  for (std::size_t save = 0; save < block.saves.size(); ++save) {
+    cluster::raft::Entries& entries = block.saves[save].raft.entries;
+    for (std::size_t entry = 0; entry < entries.size(); ++entry) {
+      cluster::raft::EntryData& data = entries[entry].data;
+      const auto at = found.find(data.batch());
+      if (at == found.end()) continue;
+      auto& [packed, missing_bytes, place] = at->second;
+      if (!place) {
+        place = taken.packed.size();
+        taken.packed.push_back(packed);
+      }
+      taken.uses.push_back({save, entry, {*place, data.offset(), data->size()}});
+      taken.plain_bytes += data->size();
+      data = nullptr;
+    }
+  }
+  return taken;
+}
+
+void add_batches(const BlockBatches& batches, Bytes& row) {
+  if (batches.packed.empty()) return;
+  constexpr std::size_t head_bytes = 1 + sizeof(std::uint32_t), use_bytes = 12;
+  std::size_t bytes = head_bytes + batches.uses.size() * use_bytes + row.size();
+  for (const SharedBytes& each : batches.packed) bytes += ByteWriter::leb_bytes_max + each->size();
+  Bytes whole(head_bytes, '\0');
+  whole.reserve(bytes);
+  encode_fields(batches, whole);
+  Bytes head{batches_tag};
+  ByteWriter{head}.u32(static_cast<std::uint32_t>(whole.size() - head_bytes));
+  row = std::move(whole.replace(0, head_bytes, head).append(row));
 }
 
 Bytes block_key(std::uint64_t number) {

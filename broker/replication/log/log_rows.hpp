@@ -4,7 +4,8 @@
 //
 //   key                             value
 //   'a' lane                        the recent arrivals that the lane's last snapshot brought
-//   'b' number                      a LogBlock; from format 3 on, it can be compressed
+//   'b' number                      a LogBlock; from format 3 on, it can be compressed, and from
+//                                   format 4 on, BlockBatches can precede it
 //   'd'                             the directory, as the cluster log has applied it
 //   'o' lane origin stream 0 rule   a remembered origin, with its offset and its outbox's lane
 //   'p' name                        a payload that entries share; from format 3 on
@@ -20,6 +21,7 @@
 #include <optional>
 #include <vector>
 
+#include "broker/replication/host/entry_batches.hpp"
 #include "broker/replication/payloads/payload_pool.hpp"
 #include "broker/session/state/arrived.hpp"
 #include "broker/session/state/lane_state.hpp"
@@ -48,6 +50,27 @@ struct LogBlock {
   template <class Archive>
   void fields(Archive& a) {
     a(saves);
+  }
+};
+
+// The batches that a block stores as they were sent. Their entries have no data in the LogBlock.
+struct BlockBatches {
+  struct Use {
+    std::size_t save = 0, entry = 0;  // Places in the LogBlock.
+    BatchSlice slice;
+
+    template <class Archive>
+    void fields(Archive& a) {
+      a(save, entry, slice);
+    }
+  };
+  std::vector<SharedBytes> packed;
+  std::vector<Use> uses;
+  std::size_t plain_bytes = 0;  // Not stored.
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(packed, uses);
   }
 };
 
@@ -82,6 +105,11 @@ inline constexpr BytesView witness_key = "w";
 Bytes encode_block(const LogBlock& block);
 // Replaces the row by a compressed one, unless that would not pay.
 void compress_block(Bytes& row, storage::Packing packing);
+// Takes the compressed batches of which the block has every entry. The others would store entries
+// that the log does not have, and that an erasure may have removed. No batch can be taken twice.
+BlockBatches take_batches(LogBlock& block);
+// Puts them in front of the row, unless there are none.
+void add_batches(const BlockBatches& batches, Bytes& row);
 Bytes block_key(std::uint64_t number);
 Bytes payload_key(BytesView name);
 Bytes arrivals_key(LaneId lane);

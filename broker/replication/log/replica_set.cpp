@@ -76,31 +76,33 @@ void ReplicaSet::step_down_if_blocked(Replica& replica, Instant now) const {
 
 // A node whose disk is stalled or full could send heartbeats for ever and commit nothing. It gives
 // up its lanes and does not campaign.
-void ReplicaSet::tick() {
+void ReplicaSet::tick(bool compacts) {
   const Instant now = host_.now();
   const bool can_write = !is_stalled();
   for (GroupId id = 0; id < cluster::group_count; ++id) {
     Replica& replica = replicas_[id];
     raft::Group& group = replica.group;
+    const raft::Group::Role role = group.role();
     if (can_write) {
       group.tick(now);
       step_down_if_blocked(replica, now);
-    } else if (group.role() != raft::Group::Role::follower) {
+    } else if (role != raft::Group::Role::follower) {
       // A lane with one voter has no other node to go to.
       group.log().configuration().voters.size() > 1 ? group.step_down(now) : group.tick(now);
     }
-    if (replica.has_work()) touch(id);
+    if (replica.has_work() || group.role() != role) touch(id);
   }
   ++ticks_;
   payloads_.tick();
-  writer_.tick();
+  writer_.tick(compacts);
 }
 
 std::vector<GroupId> ReplicaSet::flush() {
   const std::function<bool(raft::Node)> has_room = [this](raft::Node to) {
     return host_.has_room(to);
   };
-  std::vector<GroupId> touched = std::exchange(touched_, {});
+  std::vector<GroupId> touched = touched_;
+  touched_.clear();
   for (const GroupId id : touched) {
     Replica& replica = replicas_[id];
     replica.is_touched = false;
@@ -108,8 +110,7 @@ std::vector<GroupId> ReplicaSet::flush() {
     for (raft::Outgoing& each : outgoing_) {
       if (const auto* const append = std::get_if<raft::Append>(&each.message))
         payloads_.send_ahead(each.to, id, *append);
-      std::visit([&](auto& message) { outbox_.add(each.to, id, std::move(message)); },
-                 each.message);
+      outbox_.add_raft(each.to, id, each.message);
     }
     outgoing_.clear();
     writer_.mark(id);

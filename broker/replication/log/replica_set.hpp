@@ -38,7 +38,8 @@ class ReplicaSet {
                    Instant now);
   void on_rests(MemberNumber from, const peer::Rests& rests, Instant now);
   void suspect(MemberNumber peer);
-  void tick();
+  // Without `compacts`, the logs are left as they are.
+  void tick(bool compacts = true);
   // Sends the groups' output. Returns the groups that were touched since the last call.
   std::vector<GroupId> flush();
   // Starts a write of what the flushed groups have to store, unless one is in progress.

@@ -55,7 +55,11 @@ void ReplicaWriter::write() {
   Write next{{}, {}, {}, {}, host_.now()};
   LogBlock block;
   EntryBytes applying;
-  for (const GroupId id : std::exchange(marked_, {})) {
+  next.parts.reserve(marked_.size());
+  block.saves.reserve(marked_.size());
+  const std::vector<GroupId> marked = marked_;
+  marked_.clear();
+  for (const GroupId id : marked) {
     Part part;
     part.id = id;
     GroupSave save{id, {}, {}};
@@ -66,6 +70,7 @@ void ReplicaWriter::write() {
   if (next.parts.empty() && !purges) return;
   next.shares_messages = applying.has_payloads();
   next.key = compactor_.add_block(block, next.rows);
+  if (packing_ == storage::Packing::zstd) next.batches = take_batches(block);
   std::size_t bytes = applying.total();
   for (const GroupSave& save : block.saves) {
     for (const raft::Entry& entry : save.raft.entries) bytes += entry.bytes();
@@ -81,8 +86,9 @@ void ReplicaWriter::encode(Write& write, std::size_t bytes) {
       return;
     }
     write.block = encode_block(write.saves);
-    write.plain_bytes = write.block.size();
+    write.plain_bytes = write.block.size() + write.batches.plain_bytes;
     compress_block(write.block, packing);
+    add_batches(std::exchange(write.batches, {}), write.block);
   };
   const auto finish = [this, &write] {
     for (const Part& part : write.parts) {
@@ -148,7 +154,9 @@ void ReplicaWriter::prepare_entries(Replica& replica, Part& part, EntryBytes& ap
       break;
     }
   }
-  TimedEntries deferred;
+  constexpr raft::Index usual_entries_max = 64;
+  part.entries.reserve(
+      static_cast<std::size_t>(std::min(last - replica.applied(), usual_entries_max)));
   for (raft::Index index = replica.applied() + 1;
        index <= last && (applying.total() < applied_bytes_max || index <= shared_through);
        ++index) {
@@ -158,13 +166,12 @@ void ReplicaWriter::prepare_entries(Replica& replica, Part& part, EntryBytes& ap
     part.applied = index;
     if (!entry.data) continue;
     part.has_rows = true;
-    if (are_deferred) {
-      deferred.emplace_back(entry.data, entry.time);
-    } else if (!replica.machine.prepare_entry(*entry.data, entry.time)) {
+    part.entries.emplace_back(entry.data, entry.time);
+    if (!are_deferred && !replica.machine.prepare_entry(*entry.data, entry.time))
       part.is_readable = false;
-    }
   }
-  if (!deferred.empty()) part.job = replica.machine.prepare_deferred(std::move(deferred));
+  if (are_deferred && !part.entries.empty())
+    part.job = replica.machine.prepare_deferred(part.entries);
   if (part.applied >= replica.positions.deferred()) replica.deferred = {};
 }
 
@@ -213,8 +220,9 @@ std::vector<GroupId> ReplicaWriter::on_outcomes(
   return written;
 }
 
-void ReplicaWriter::tick() {
+void ReplicaWriter::tick(bool compacts) {
   if (write_ && write_->has_failed) submit(*write_, true);
+  if (!compacts) return;
   deferral_.age_deferred();
   compactor_.tick();
 }

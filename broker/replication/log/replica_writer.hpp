@@ -33,7 +33,7 @@ class ReplicaWriter {
   // Returns the groups whose write is complete; none if it has failed.
   std::vector<GroupId> on_outcomes(const std::vector<storage::CommitOutcome>& outcomes);
   // Repeats a failed write and compacts the logs. Call several times a second.
-  void tick();
+  void tick(bool compacts);
 
   // Returns how long the write in progress has taken, or 0.
   Duration waited() const;
@@ -48,6 +48,7 @@ class ReplicaWriter {
     bool has_rows = false;
     std::function<void()> on_chunk;
     std::size_t units = 0;
+    TimedEntries entries;  // They outlast the write, even if the log loses them meanwhile.
     RowJob job;
     bool is_readable = true;
   };
@@ -60,8 +61,9 @@ class ReplicaWriter {
     bool has_failed = false;
     bool shares_messages = false;
     std::vector<std::size_t> order{};  // From group_by_message(), if it shares messages.
-    LogBlock saves{};                  // Until they are encoded.
-    std::size_t plain_bytes = 0;       // Of the block, before compression.
+    BlockBatches batches{};
+    LogBlock saves{};             // Until they are encoded.
+    std::size_t plain_bytes = 0;  // Of the block, before compression.
   };
 
   bool prepare(Part& part, GroupSave& save, EntryBytes& applying);

@@ -6,6 +6,8 @@
 //
 //   prepare...() --> write(), again if the disk was full --> apply(), once the rows are synced
 //
+// The entries that are given to prepare...() stay valid until apply().
+//
 // Used on the replication thread. Owned by ReplicaSet.
 #pragma once
 
@@ -35,7 +37,8 @@ class SnapshotSource {
   virtual std::vector<peer::SharedPayload> take_payloads() { return {}; }
 };
 
-using TimedEntries = std::vector<std::pair<SharedBytes, StoreMillis>>;
+using TimedEntry = std::pair<cluster::raft::EntryData, StoreMillis>;
+using TimedEntries = std::vector<TimedEntry>;
 
 struct RowJob {
   std::function<void()> encode;   // On any thread. It touches only the job's own values.
@@ -48,9 +51,9 @@ class StateMachine {
 
   // Offers a committed entry before it is prepared. Returns true if its rows can wait, and the
   // state machine has then reported the commit. REQUIRES: earlier entries are applied or deferred.
-  virtual bool defer_entry(const SharedBytes& /*data*/) { return false; }
+  virtual bool defer_entry(const cluster::raft::EntryData& /*data*/) { return false; }
   // Takes the place of prepare_entry() if all entries of a write were deferred.
-  virtual RowJob prepare_deferred(TimedEntries&& /*entries*/) { return {}; }
+  virtual RowJob prepare_deferred(std::span<const TimedEntry> /*entries*/) { return {}; }
   // A committed entry, proposed at this time by this node's clock. Returns false if it is
   // malformed.
   virtual bool prepare_entry(BytesView data, StoreMillis proposed_at) = 0;

@@ -90,23 +90,29 @@ void Leadership::resign(GroupId id) {
   are_claims_changed_ = true;
 }
 
-peer::Claim Leadership::claim_of(GroupId id) const {
+peer::Claim Leadership::claim_of(GroupId id, peer::Claim claim) const {
   const raft::Group& group = replicas_[id].group;
-  peer::Claim claim{id, own_[id].term, group.log().configuration_at(group.commit()), {}};
+  const Instant now = host_.now();
+  claim.group = id;
+  claim.term = own_[id].term;
+  claim.configuration = group.log().configuration_at(group.commit());
+  claim.in_sync.clear();
   for (const MemberNumber voter : claim.configuration.voters) {
-    if (group.is_in_sync(voter, host_.now())) claim.in_sync.push_back(voter);
+    if (group.is_in_sync(voter, now)) claim.in_sync.push_back(voter);
   }
   return claim;
 }
 
-void Leadership::tick(bool has_majority) {
-  for (GroupId id = 0; id < cluster::group_count; ++id) {
+void Leadership::tick(bool has_majority, bool refreshes_claims) {
+  peer::Claim claim;
+  for (GroupId id = 0; id < cluster::group_count && refreshes_claims; ++id) {
     const raft::Term term = term_to_serve(id);
     if (own_[id].term != term) replicas_.touch(id);  // For the next update().
     if (known_[id].leader != settings_.self() || term == 0) continue;
-    peer::Claim claim = claim_of(id);
-    are_claims_changed_ = are_claims_changed_ || claim != known_[id].claim;
-    known_[id].claim = std::move(claim);
+    claim = claim_of(id, std::move(claim));
+    if (claim == known_[id].claim) continue;
+    are_claims_changed_ = true;
+    known_[id].claim = claim;
   }
   if (!pause_.has_majority) pause_.missed_since = host_.now();
   pause_.has_majority = has_majority;

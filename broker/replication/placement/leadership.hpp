@@ -45,8 +45,9 @@ class Leadership {
   void on(MemberNumber from, const peer::ClaimsSeen& seen);
   // Follows these groups' Raft state, and announces what has changed.
   void update(const std::vector<GroupId>& touched);
-  // Refreshes the claims' details and the pause. `has_majority` is false on a partition's minority.
-  void tick(bool has_majority);
+  // Refreshes the pause, and the claims' details. `has_majority` is false on a partition's
+  // minority.
+  void tick(bool has_majority, bool refreshes_claims = true);
 
   bool serves(GroupId id, raft::Term term) const;
   std::uint64_t leader_changes() const { return leader_changes_; }
@@ -72,7 +73,8 @@ class Leadership {
   bool is_quiet_since(std::uint64_t resignation) const;
   void promote(GroupId id);
   void resign(GroupId id);
-  peer::Claim claim_of(GroupId id) const;
+  // Reuses the memory of `claim`.
+  peer::Claim claim_of(GroupId id, peer::Claim claim = {}) const;
   void set_leader(GroupId id, MemberNumber leader);
   void set_claim(GroupId id, peer::Claim claim);
   void announce();

@@ -6,6 +6,8 @@
 #include <cstddef>
 #include <vector>
 
+#include <boost/container/small_vector.hpp>
+
 #include "cluster/lanes/directory.hpp"
 #include "cluster/raft/messages.hpp"
 
@@ -14,8 +16,7 @@ namespace naru::broker {
 struct LaneStatus {
   cluster::MemberNumber leader = 0;  // 0 if this node knows of none.
   // As the latest known leader reported them, or else as this node's replica has them.
-  std::vector<cluster::MemberNumber> voters;
-  std::vector<cluster::MemberNumber> in_sync;
+  boost::container::small_vector<cluster::MemberNumber, 4> voters, in_sync;
   bool is_complete = false;  // It has a leader, and exactly the planned replicas are in sync.
 
   cluster::raft::Index applied = 0;    // By this node's copy of the lane; 0 if it has none.

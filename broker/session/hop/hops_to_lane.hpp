@@ -111,9 +111,15 @@ struct StreamAppend {
   Carried message;
   Repeat repeat = Repeat::none;
   ReplyTo reply;
-  template <class Archive>
-  void fields(Archive& a) {
+  // If set, the message is also a report, with this note_text; see joined_report.hpp.
+  Bytes report_note{};
+  void fields(Encoder& a) {
     a(lane, stream, key, note, note_text, message, repeat, reply);
+    if (!report_note.empty()) a(report_note);
+  }
+  void fields(Decoder& a) {
+    a(lane, stream, key, note, note_text, message, repeat, reply);
+    if (!a.empty()) a(report_note);
   }
 };
 struct CommandOffer {  // A clean session has subscribed to its commands.

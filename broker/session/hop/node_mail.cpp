@@ -72,14 +72,12 @@ class Packer {
   void begin() { places_.clear(); }
 
  private:
-  void put(const Hop& hop, mail::Hops& mail) {
-    encoded_.clear();
-    encode_variant(hop, encoded_);
-    mail.hops.add(encoded_);
+  static void put(const Hop& hop, mail::Hops& mail) {
+    mail.hops.emplace([&](Bytes& out) { encode_variant(hop, out); });
   }
 
   template <class Kind>
-  void put_shared(Kind hop, mail::SharedMessage shared, mail::Hops& mail) {
+  static void put_shared(Kind hop, mail::SharedMessage shared, mail::Hops& mail) {
     hop.message = {};
     put(Hop{std::move(hop)}, mail);
     mail.shared.push_back(shared);
@@ -87,7 +85,6 @@ class Packer {
 
   const bool joins_appends_;
   const hop::StreamAppend* last_append_ = nullptr;  // Null unless the last hop is an append.
-  Bytes encoded_;
   boost::unordered_flat_map<const storage::Message*, std::uint32_t> places_;
 };
 
@@ -119,12 +116,18 @@ Bytes encode_mail(const NodeMail& mail) {
 std::vector<Bytes> encode_hops(Place to, StoreMillis now, const std::vector<Hop>& hops,
                                bool joins_appends) {
   std::vector<Bytes> mails;
-  mail::Hops mail{shard_in(to), now, {}, {}};
+  constexpr std::size_t usual_hop_bytes = 384;
+  NodeMail whole = mail::Hops{shard_in(to), now, {}, {}};
+  auto& mail = std::get<mail::Hops>(whole);
+  mail.hops.reserve(std::min(hops.size() * usual_hop_bytes, mail_bytes + mail_bytes / 8));
   Packer packer{joins_appends};
   for (const Hop& hop : hops) {
     packer.add(hop, mail);
     if (mail.hops.bytes().size() < mail_bytes && &hop != &hops.back()) continue;
-    mails.push_back(encode_mail(mail));
+    Bytes& encoded = mails.emplace_back();
+    encoded.reserve(mail.hops.bytes().size() +
+                    (mail.shared.size() + 4) * ByteWriter::leb_bytes_max);
+    encode_variant(whole, encoded);
     mail.hops.clear();
     mail.shared.clear();
     packer.begin();

@@ -1,7 +1,7 @@
 // broker/session/leader/device_rows.hpp
 //
 // DeviceRows writes the rows of the lanes' device tables. A leader decides on latest(), which
-// includes the writes that are not committed yet.
+// includes the writes that are not committed yet. A device has one slot for those.
 //
 // No IO. Used on one shard. Owned by LaneParts. Its callers bound the number of rows.
 #pragma once
@@ -11,6 +11,7 @@
 #include <utility>
 #include "broker/session/leader/lane_context.hpp"
 #include "broker/session/leader/state_change_log.hpp"
+#include "storage/base/spares.hpp"
 
 namespace naru::broker {
 
@@ -30,8 +31,13 @@ class DeviceRows {
   std::size_t count(const LaneState& lane, DeviceRowKind kind) const;
   // Returns the kind and id of each row of the device that latest() finds. It scans the lane.
   std::set<std::pair<DeviceRowKind, Bytes>> names_of(const LaneState& lane, BytesView device) const;
+  // Returns the number of writes of the device's state and shadows that are not settled.
+  std::size_t pending_documents(LaneId lane, BytesView device) const;
+  // Returns the state after this committed change, or null if later writes have replaced it.
+  const Bytes* result_of(LaneId lane, const storage::StatesChanged& record) const;
   // Call when the row's record was applied, or has failed.
   void settle(LaneId lane, DeviceRowName name);
+  void shrink_spares() { spare_states_.shrink(); }
 
  private:
   struct Pending {
@@ -44,7 +50,16 @@ class DeviceRows {
     bool operator()(const Key& a, const Key& b) const { return a < b; }
   };
 
-  LaneLocal<std::map<std::pair<DeviceRowKind, Bytes>, Pending, KeyOrder>> pending_;
+  struct Slot {
+    Pending state;  // Unused while it has no writes.
+    std::map<std::pair<DeviceRowKind, Bytes>, Pending, KeyOrder> others;
+  };
+
+  const Slot* find_slot(LaneId lane, BytesView device) const;
+  Pending& begin_write(LaneId lane, DeviceRowName name);
+
+  LaneLocal<TextMap<Slot>> pending_;  // By device.
+  Spares<Bytes, 4'096> spare_states_;
   StateChangeLog changes_;
 };
 

@@ -34,7 +34,7 @@ void LaneOutboxes::on(hop::PublishLater& later) {
     return is_twice ? context_.to_front(later.connection, failed)
                     : context_.units.refuse(later.reply);
   }
-  if (is_twice && !session->receiving.edit().insert(later.packet_id).second) return;
+  if (is_twice && !session->work.edit().receiving.insert(later.packet_id).second) return;
   delayed_.count(client_id);
   UnitDraft unit{context_.units};
   owe(lane,

@@ -40,7 +40,7 @@ void LaneFilters::on(hop::Subscribe& subscribe) {
   LaneState& lane = context_.led(subscribe.lane);
   Session* const session = lane.find_session(subscribe.session);
   if (session == nullptr) return;
-  session->filter_hops.edit().emplace_back(std::move(subscribe));
+  session->work.edit().filter_hops.emplace_back(std::move(subscribe));
   go_on(lane, *session);
 }
 
@@ -48,7 +48,7 @@ void LaneFilters::on(hop::Unsubscribe& unsubscribe) {
   LaneState& lane = context_.led(unsubscribe.lane);
   Session* const session = lane.find_session(unsubscribe.session);
   if (session == nullptr) return;
-  session->filter_hops.edit().emplace_back(std::move(unsubscribe));
+  session->work.edit().filter_hops.emplace_back(std::move(unsubscribe));
   go_on(lane, *session);
 }
 
@@ -63,13 +63,13 @@ void LaneFilters::on(const hop::FiltersQuery& query) {
 void LaneFilters::go_on(LaneState& lane, Session& session) {
   const bool walks_much =
       session.walks >= limits::retained_walks_of_session * context_.settings.shards;
-  while (!session.filters_in_flight && !session.filter_hops->empty()) {
-    const auto* const first = std::get_if<hop::Subscribe>(&session.filter_hops->front());
+  while (!session.filters_in_flight && !session.work->filter_hops.empty()) {
+    const auto* const first = std::get_if<hop::Subscribe>(&session.work->filter_hops.front());
     if (walks_much && first != nullptr && first->connection == session.connection) return;
-    auto& waiting = session.filter_hops.edit();
+    auto& waiting = session.work.edit().filter_hops;
     auto next = std::move(waiting.front());
     waiting.erase(waiting.begin());
-    if (waiting.empty()) session.filter_hops.reset();
+    if (session.work->empty()) session.work.reset();
     if (auto* subscribe = std::get_if<hop::Subscribe>(&next)) {
       if (subscribe->connection == session.connection) this->subscribe(lane, session, *subscribe);
     } else {
@@ -86,7 +86,7 @@ void LaneFilters::settled(LaneState& lane, SessionNumber number) {
   Session* const session = lane.find_session(number);
   if (session == nullptr) return;
   session->filters_in_flight = false;
-  if (!session->filter_hops->empty()) queues_.touch(lane, *session);
+  if (!session->work->filter_hops.empty()) queues_.touch(lane, *session);
 }
 
 // Which they were nobody knows. To count too few lets some more begin; too many, none for ever.

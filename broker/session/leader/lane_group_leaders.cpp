@@ -136,7 +136,7 @@ bool LaneGroups::find_lent(hop::LentQuery& query, hop::LentFound& found) {
         add(lent.is_received ? AnswerKind::received : AnswerKind::held, lent.place, number);
       }
       std::vector<hop::GroupAnswer> returning;  // Nobody else may have it yet.
-      session.returns.append_to(returning);
+      session.work->returns.append_to(returning);
       for (const hop::GroupAnswer& each : returning) add(AnswerKind::held, each.place, 0);
     }
   });

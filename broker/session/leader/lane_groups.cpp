@@ -290,18 +290,20 @@ void LaneGroups::confirm(const hop::GroupAnswer& answer) {
 }
 
 bool LaneGroups::cursor_begins(Session& session) {
-  const bool returns = session.returns.begin();
+  const bool returns = session.work.is_allocated() && session.work.edit().returns.begin();
   return (session.group && session.group->receipts.begin()) || returns;
 }
 
 void LaneGroups::cursor_committed(Session& session) {
-  for (const hop::GroupAnswer& each : session.returns.take_committed()) answer(each);
+  if (session.work.is_allocated()) {
+    for (const hop::GroupAnswer& each : session.work.edit().returns.take_committed()) answer(each);
+  }
   if (!session.group) return;
   for (const hop::GroupAnswer& each : session.group->receipts.take_committed()) confirm(each);
 }
 
 void LaneGroups::cursor_failed(Session& session) {
-  session.returns.put_back();
+  if (session.work.is_allocated()) session.work.edit().returns.put_back();
   if (session.group) session.group->receipts.put_back();
 }
 
@@ -367,7 +369,7 @@ void LaneGroups::give_back_lent(LaneState& lane, Session& session) {
         answer_of(at->second.place, open ? AnswerKind::returned : AnswerKind::done, lane.lane(),
                   session.number);
     if (twice) {
-      session.returns.add(word);
+      session.work.edit().returns.add(word);
     } else {
       answer(word);
     }
@@ -392,7 +394,7 @@ void LaneGroups::requeue(LaneState& lane, Session& session, std::uint64_t number
   session.queue.drop(number);
   parts_.queues.touch(lane, session);
   if (twice) {
-    session.returns.add(reply);
+    session.work.edit().returns.add(reply);
   } else {
     answer(reply);
   }

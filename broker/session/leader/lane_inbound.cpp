@@ -15,7 +15,8 @@ Session* LaneOutboxes::receiver(LaneState& lane, SessionNumber number, Connectio
                                 std::uint16_t id) {
   Session* const session = lane.find_session(number);
   if (session == nullptr || session->connection != connection) return nullptr;
-  if (!session->inbound.contains(id) && !session->volatile_inbound.contains(id)) return session;
+  if (!session->inbound.contains(id) && !session->work->volatile_inbound.contains(id))
+    return session;
   ++context_.counters.repeated;
   context_.to_front(connection, hop::Received{connection, id, ReceiveResult::taken});
   return nullptr;
@@ -23,10 +24,10 @@ Session* LaneOutboxes::receiver(LaneState& lane, SessionNumber number, Connectio
 
 // Until its PUBREL, or its session's end. Its bytes count until it is published.
 ReceiveResult LaneOutboxes::keep(Session& session, std::uint16_t id, const MessageRef& message) {
-  const std::uint64_t bytes = session.volatile_bytes + message->encoded().size();
+  const std::uint64_t bytes = session.work->volatile_bytes + message->encoded().size();
   if (bytes > context_.settings.max_waiting) return ReceiveResult::unreleased;
-  session.volatile_bytes = bytes;
-  session.volatile_inbound[id] = message;
+  session.work.edit().volatile_bytes = bytes;
+  session.work.edit().volatile_inbound[id] = message;
   return ReceiveResult::taken;
 }
 
@@ -40,8 +41,9 @@ void LaneOutboxes::on(hop::Receive& receive) {
   // Behind one that is stored it is stored, too: it would overtake that at its PUBREL. And behind
   // what an earlier session has left put off, whose bytes count against no bound any more.
   constexpr std::uint64_t newest = std::numeric_limits<std::uint64_t>::max();
-  const bool inherits = session->volatile_bytes == 0 && put_off_.has_client(session->client_id);
-  const bool behind = !session->inbound.empty() || !session->receiving->empty() || inherits ||
+  const bool inherits =
+      session->work->volatile_bytes == 0 && put_off_.has_client(session->client_id);
+  const bool behind = !session->inbound.empty() || !session->work->receiving.empty() || inherits ||
                       is_behind_failed(lane, newest, session->client_id);
   if (!receive.durable && !behind && !context_.units.is_replicated()) {
     return context_.to_front(
@@ -52,7 +54,7 @@ void LaneOutboxes::on(hop::Receive& receive) {
     ++context_.counters.refused_disk_full;
     return context_.to_front(receive.connection, failed);
   }
-  if (!session->receiving.edit().insert(id).second) return;  // Its PUBREC is on the way.
+  if (!session->work.edit().receiving.insert(id).second) return;  // Its PUBREC is on the way.
   UnitDraft unit{context_.units};
   owe(lane, {OutboxKind::inbound, session->client_id, session->number, id, false, 0},
       receive.message.message, unit);
@@ -65,9 +67,9 @@ bool LaneOutboxes::save_received(LaneState& lane) {
   for (const auto& [client_id, client] : lane.clients()) {
     if (!client.session) continue;
     Session& session = *client.session;
-    for (const auto& [id, message] : session.volatile_inbound) {
+    for (const auto& [id, message] : session.work->volatile_inbound) {
       has_some = true;
-      if (!session.receiving.edit().insert(id).second) continue;
+      if (!session.work.edit().receiving.insert(id).second) continue;
       UnitDraft unit{context_.units};
       owe(lane, {OutboxKind::inbound, client_id, session.number, id, false, 0}, message, unit);
       unit.submit(true);
@@ -80,11 +82,11 @@ void LaneOutboxes::on(const hop::Release& release, LiveSink& live) {
   LaneState& lane = context_.led(release.lane);
   Session* const session = lane.find_session(release.session);
   if (session == nullptr || session->connection != release.connection) return;
-  const auto volatile_one = session->volatile_inbound.find(release.packet_id);
-  if (volatile_one != session->volatile_inbound.end()) {
+  if (session->work->volatile_inbound.contains(release.packet_id)) {
+    const auto volatile_one = session->work.edit().volatile_inbound.find(release.packet_id);
     ReleasedLive released{release.connection, release.packet_id, std::move(volatile_one->second),
                           session->number, judged_as(lane, session->client_id)};
-    session->volatile_inbound.erase(volatile_one);
+    session->work.edit().volatile_inbound.erase(volatile_one);
     return publish_in_turn(session->client_id, {lane.lane(), std::move(released)}, live);
   }
   const auto inbound = session->inbound.find(release.packet_id);
@@ -104,7 +106,7 @@ void LaneOutboxes::on(const hop::Release& release, LiveSink& live) {
 
 void LaneOutboxes::publish(LaneState& lane, const ReleasedLive& released, LiveSink& live) {
   if (Session* const session = lane.find_session(released.session)) {
-    session->volatile_bytes -= released.message->encoded().size();
+    session->work.edit().volatile_bytes -= released.message->encoded().size();
   }
   const Waiter waiter{Waiter::Kind::completion, released.connection, released.packet_id};
   MessageView view = released.message->view();

@@ -163,7 +163,7 @@ void LaneOutboxes::again(LaneId lane, std::uint64_t id, Outbox& outbox) {
 void LaneOutboxes::failed(LaneState& lane, const PendingRecord& each) {
   if (const OutboxRow* const row = owed_by(each.record)) {
     if (Session* const session = lane.find_session(row->session)) {
-      session->receiving.edit().erase(row->packet_id);
+      session->work.edit().receiving.erase(row->packet_id);
     }
     if (row->kind == OutboxKind::delayed) delayed_.discount(row->client_id);
     const auto id = cluster::LanePosition{each.record.head.term, each.record.head.index};
@@ -230,11 +230,12 @@ void LaneOutboxes::committed(LaneState& lane, const Record& record, LiveSink& li
     const auto id = cluster::LanePosition{record.head.term, record.head.index}.packed();
     Session* const session = lane.find_session(row->session);
     if (session != nullptr) {
-      session->receiving.edit().erase(row->packet_id);
-      const auto kept = session->volatile_inbound.find(row->packet_id);
-      if (kept != session->volatile_inbound.end()) {
-        session->volatile_bytes -= kept->second->encoded().size();
-        session->volatile_inbound.erase(kept);
+      SessionWork& work = session->work.edit();
+      work.receiving.erase(row->packet_id);
+      const auto kept = work.volatile_inbound.find(row->packet_id);
+      if (kept != work.volatile_inbound.end()) {
+        work.volatile_bytes -= kept->second->encoded().size();
+        work.volatile_inbound.erase(kept);
       }
     }
     return take_up(lane, id, *lane.find_outbox(id), live);

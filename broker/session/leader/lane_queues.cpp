@@ -190,7 +190,7 @@ void LaneQueues::on(hop::RetainedFound& found) {
   Session* const session = home.find_session(found.session);
   if (session == nullptr) return;
   if (!found.first && session->walks != 0) --session->walks;
-  if (!session->filter_hops->empty()) touch(home, *session);  // They may wait for this walk.
+  if (!session->work->filter_hops.empty()) touch(home, *session);  // They may wait for this walk.
   context_.retained_watch.clean({found.lane, found.session}, found, [&](BytesView topic) {
     return std::ranges::any_of(session->filters, [&](const FilterView& row) {
       return mqtt::filter_matches(row.filter, topic);

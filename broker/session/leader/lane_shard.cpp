@@ -95,12 +95,20 @@ void LaneShard::on_replicated(const std::vector<LaneCommit>& commits, LiveSink& 
 void LaneShard::apply(PendingUnit& pending, LiveSink& live) {
   for (PendingRecord& each : pending.records) {
     LaneState& lane = context_.led(each.record.head.lane);
-    lane.apply(each.record, each.journal_number, each.message, effects_);
+    const auto* const change = std::get_if<StatesChanged>(&each.record.body);
+    const Bytes* const result =
+        change != nullptr ? parts_->rows.result_of(lane.lane(), *change) : nullptr;
+    if (result != nullptr) {
+      lane.apply_change(each.record, *result);
+    } else {
+      lane.apply(each.record, each.journal_number, each.message, effects_);
+    }
     if (on_applied) on_applied(each.record);
     follow(lane, each.record, live);
     take_effects(lane);
   }
   context_.units.answer_committed(pending);
+  context_.units.recycle(pending);
 }
 
 // What follows a committed record beyond the state it changed.
@@ -291,6 +299,8 @@ void LaneShard::on_time(Instant now, StoreMillis store_now, WallMillis wall) {
   }
   if (now < next_sweep_) return;
   next_sweep_ = now + sweep_every;
+  context_.units.shrink_spares();
+  parts_->rows.shrink_spares();
   if (context_.units.failing()) return;  // It would fail at once, and be due again at once.
   while (const auto next = context_.dues.take(store_now)) due(*next);
   parts_->retained.expire();

@@ -21,11 +21,9 @@ constexpr std::uint64_t mark_every = 4'096;  // Records of a stream between two 
 
 LaneStreams::Name LaneStreams::name_of(const storage::Origin& origin, LaneId lane, BytesView stream,
                                        BytesView rule) {
-  Bytes name{stream};
-  name.append(1, '\0').append(rule);
+  name_.assign(stream).append(1, '\0').append(rule);
   const auto next = static_cast<std::uint32_t>(names_.size());
-  return {origin, context_.arrival_scope(lane),
-          names_.try_emplace(std::move(name), next).first->second};
+  return {origin, context_.arrival_scope(lane), names_.try_emplace(name_, next).first->second};
 }
 
 // Answers it, too.
@@ -110,10 +108,9 @@ void LaneStreams::to_dead_letters(hop::StreamAppend append, StreamNote note, Byt
 
 void LaneStreams::on(hop::StreamAppend& append) {
   LaneState& lane = context_.led(append.lane);
-  const MessageRef& message = append.message.message;
-  const BytesView rule = parse_note_text(append.note_text).source;
-  const bool is_owed = append.repeat == Repeat::owed;
-  if (is_owed && lane.has_seen({message->view().origin, append.stream, Bytes{rule}})) {
+  if (append.repeat == Repeat::owed &&
+      lane.has_seen({append.message.message->view().origin, append.stream,
+                     Bytes{parse_note_text(append.note_text).source}})) {
     ++context_.counters.repeated;
     return context_.units.accept(append.reply);
   }
@@ -126,10 +123,24 @@ void LaneStreams::on(hop::StreamAppend& append) {
     return context_.units.refuse(append.reply);
   }
   UnitDraft unit{context_.units};
+  store(append, unit);
+}
+
+bool LaneStreams::has_room_for(const hop::StreamAppend& append) {
+  return append.repeat == Repeat::none && context_.room.streams &&
+         !context_.units.is_behind_failed(append.reply);
+}
+
+void LaneStreams::store(hop::StreamAppend& append, UnitDraft& unit) {
+  LaneState& lane = context_.led(append.lane);
+  const MessageRef& message = append.message.message;
+  const BytesView rule = parse_note_text(append.note_text).source;
+  const bool is_owed = append.repeat == Repeat::owed;
   const bool is_full = has_no_key_left(lane, append.stream, append.key, unit);
   if (is_full && append.stream == dead_letter_stream) {
     append.key.clear();  // One for all that are too many.
   } else if (is_full) {
+    unit.submit(false);  // The dead letter follows it in this lane, and is answered for both.
     return reject_key(std::move(append));
   }
   paces_.let_out(lane, append.stream, append.key, unit);

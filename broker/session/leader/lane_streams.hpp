@@ -27,6 +27,10 @@ class LaneStreams {
   LanePaces& paces() { return paces_; }
 
   void on(hop::StreamAppend& append);
+  // Returns true if the append is not a repeat, and on() would not refuse it.
+  bool has_room_for(const hop::StreamAppend& append);
+  // Adds the record and its answer to the unit, and submits that. REQUIRES: on() would not refuse.
+  void store(hop::StreamAppend& append, UnitDraft& unit);
   // Adds one of the broker's own events to the unit. Its key is the message's sender.
   void append_event(LaneState& lane, BytesView stream, const storage::MessageRef& message,
                     UnitDraft& unit);
@@ -85,6 +89,7 @@ class LaneStreams {
   Arrivals arrived_{arrived_most};
   LaneLocal<cluster::LanePosition> last_erasure_{context_.leading};
   TextMap<std::uint32_t> names_;  // Of stream and rule.
+  Bytes name_;                    // Reused for each look-up in `names_`.
 };
 
 }  // namespace naru::broker

@@ -40,6 +40,7 @@ cluster::LanePosition UnitDraft::add(LaneState& lane, Body body, MessageRef mess
     rows.joins_next = true;
   }
   const cluster::LanePosition position = lane.log().reserve();
+  if (pending_.records.capacity() == 0) pending_.records = units_.take_spare_records();
   PendingRecord& pending = pending_.records.emplace_back();
   pending.record.head = {lane.lane(), position.term, position.index};
   pending.record.body = std::move(body);
@@ -56,6 +57,7 @@ void UnitDraft::reply(const ReplyTo& to) {
   if (to.number == 0) return;
   units_.failures().hear(to);
   const hop::Committed committed{to.number, 0, to.publisher, units_.place()};
+  if (pending_.replies.capacity() == 0) pending_.replies = units_.take_spare_replies();
   pending_.replies.push_back({to.place, committed, committed});
 }
 
@@ -134,6 +136,17 @@ std::optional<PendingUnit> LaneUnits::take_replicated() {
   bytes_ -= pending->bytes;
   filters_ -= pending->filters;
   return pending;
+}
+
+void LaneUnits::recycle(PendingUnit& finished) {
+  spare_records_.give(std::move(finished.records));
+  spare_replies_.give(std::move(finished.replies));
+}
+
+void LaneUnits::shrink_spares() {
+  spare_records_.shrink();
+  spare_replies_.shrink();
+  replicated_.shrink_spares();
 }
 
 void LaneUnits::end_failing() {

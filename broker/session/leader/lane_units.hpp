@@ -23,6 +23,7 @@
 #include "broker/session/leader/pending_unit.hpp"
 #include "broker/session/leader/replicated_units.hpp"
 #include "broker/session/state/lane_state.hpp"
+#include "storage/base/spares.hpp"
 
 namespace naru::broker {
 
@@ -45,6 +46,11 @@ class LaneUnits {
   // Tells whoever waits for it.
   void answer_committed(PendingUnit& pending);
   void answer_failed(PendingUnit& pending);
+  // Keeps the lists of a finished unit for later drafts.
+  void recycle(PendingUnit& finished);
+  std::vector<PendingRecord> take_spare_records() { return spare_records_.take(); }
+  std::vector<PendingReply> take_spare_replies() { return spare_replies_.take(); }
+  void shrink_spares();
   // Without a commit: everything of it has long been done, or there is nothing to do.
   void accept(const ReplyTo& reply);
   // Without a commit: there is no room, or it is behind a failed one.
@@ -91,6 +97,8 @@ class LaneUnits {
   FailedPublishers failed_;
   ReplicatedUnits replicated_;
   TelemetryBeat beat_{settings_};
+  Spares<std::vector<PendingRecord>, 4> spare_records_;
+  Spares<std::vector<PendingReply>, 1> spare_replies_;
   bool failing_ = false;
 };
 

@@ -7,6 +7,8 @@ namespace naru::broker {
 
 namespace {
 
+constexpr std::size_t usual_proposal_bytes = 1'000;
+
 Bytes encode_without_payload(const PendingRecord& pending) {
   storage::Record record = pending.record;
 
@@ -26,6 +28,7 @@ std::size_t ReplicatedUnits::propose(const PendingUnit& unit, std::size_t detach
     if (!is_open) {
       at = proposals_.size();
       proposals_.push_back({head.lane, head.term, {}});
+      proposals_.back().records.reserve(usual_proposal_bytes);
     }
     const bool detaches = std::holds_alternative<storage::Enqueued>(each.record.body) &&
                           each.message->view().payload.size() >= detached_min;
@@ -34,16 +37,15 @@ std::size_t ReplicatedUnits::propose(const PendingUnit& unit, std::size_t detach
       if (std::exchange(last_detached_, each.message).lock() != each.message)
         bytes += each.message->view().payload.size();
     }
+    Blocks& records = proposals_[at].records;
+    const std::size_t before = records.bytes().size();
     if (detaches) {
-      encoded_ = encode_without_payload(each);
+      records.add(encode_without_payload(each));
     } else {
-      storage::encode_record(each.record, encoded_);
+      records.emplace([&](Bytes& out) { storage::append_record(each.record, out); });
     }
-    proposals_[at].records.add(encoded_);
-    bytes += encoded_.size();
+    bytes += records.bytes().size() - before;
   }
-  constexpr std::size_t kept_bytes = std::size_t{64} << 10;
-  if (encoded_.capacity() > kept_bytes) Bytes{}.swap(encoded_);
   return bytes;
 }
 
@@ -55,7 +57,10 @@ void ReplicatedUnits::on_committed(const LaneCommit& commit) {
 }
 
 void ReplicatedUnits::add(PendingUnit unit) {
-  const auto added = units_.insert(units_.end(), std::move(unit));
+  if (spares_.empty()) spares_.emplace_back();
+  const auto added = spares_.begin();
+  units_.splice(units_.end(), spares_, added);
+  *added = std::move(unit);
   for (const PendingRecord& each : added->records)
     lanes_[each.record.head.lane].units.push_back(added);
 }
@@ -104,7 +109,7 @@ PendingUnit ReplicatedUnits::take(Unit unit) {
     lane.units.pop_front();
     if (!lane.journal_numbers.empty()) changed_.push_back(each.record.head.lane);
   }
-  units_.erase(unit);
+  spares_.splice(spares_.begin(), units_, unit);
   return taken;
 }
 

@@ -38,6 +38,8 @@ class ReplicatedUnits {
   // Returns a unit whose records are all committed or abandoned. The abandoned ones are left out.
   std::optional<PendingUnit> take_finished();
 
+  void shrink_spares() { spares_.resize(spares_.size() * 15 / 16); }
+
   std::list<PendingUnit>& units() { return units_; }
   bool empty() const { return units_.empty(); }
 
@@ -54,10 +56,10 @@ class ReplicatedUnits {
   PendingUnit take(Unit unit);
 
   std::vector<LaneProposal> proposals_;
-  Bytes encoded_;  // Reused for each record.
   std::weak_ptr<const storage::Message> last_detached_;
   std::list<PendingUnit> units_;
-  std::vector<LaneId> changed_;  // Their oldest unit may have finished.
+  std::list<PendingUnit> spares_;  // The nodes of finished units, for reuse.
+  std::vector<LaneId> changed_;    // Their oldest unit may have finished.
   std::array<Lane, cluster::lane_count> lanes_;
 };
 

@@ -6,12 +6,15 @@
 #include <utility>
 
 #include "broker/session/context/planted_fault.hpp"
+#include "broker/session/hop/joined_report.hpp"
 
 namespace naru::broker {
 namespace {
 
-// A number is a flag, the lane, the low bits of the start count, and a count of attempts.
+// A number is a flag, the lane, the low bits of the start count, `half_answer`, and a count of
+// attempts.
 constexpr unsigned relay_lane_shift = 55, relay_start_shift = 43;
+static_assert(half_answer == std::uint64_t{1} << (relay_start_shift - 1));
 constexpr StoreMillis relay_check_interval = 100;
 
 std::size_t bytes_in(const LaneRelay::Part& part) {
@@ -85,6 +88,7 @@ void LaneRelay::send(const hop::Enqueue& enqueue, std::span<const LaneId> lanes)
 void LaneRelay::transmit(LaneId lane, Entry& entry, SentHops* sent) {
   const Place leader = lanes_[lane].leader;
   const bool is_resend = std::exchange(entry.number, next_number(lane)) != 0;
+  entry.is_half_answered = false;
   if (entry.open == 0) return;
   if (sent != nullptr && std::holds_alternative<hop::Enqueue>(entry.part)) {
     const auto [at, is_new] = sent->try_emplace({leader, is_resend}, output_.hops[leader].size());
@@ -115,6 +119,7 @@ LaneRelay::Lane& LaneRelay::lane_of_number(std::uint64_t number) {
 std::ranges::subrange<std::deque<LaneRelay::Entry>::iterator> LaneRelay::entries_from(
     std::uint64_t number) {
   if (lanes_.empty() || lane_of_number(number).leader == nowhere) return {};
+  number &= ~half_answer;
   std::deque<Entry>& entries = lane_of_number(number).entries;
   const auto entry = std::ranges::lower_bound(entries, number, {}, &Entry::number);
   if (entry == entries.end() || entry->number != number || entry->open == 0) return {};
@@ -147,6 +152,13 @@ std::vector<std::uint64_t> LaneRelay::drop_doomed() {
     std::erase_if(lanes_[id].entries, [](const Entry& entry) { return entry.open == 0; });
   }
   return dropped;
+}
+
+std::uint64_t LaneRelay::take_first_half(std::uint64_t number) {
+  if ((number & half_answer) == 0) return 0;
+  const auto entries = entries_from(number);
+  if (entries.empty() || std::exchange(entries.front().is_half_answered, true)) return 0;
+  return entries.front().open;
 }
 
 std::uint64_t LaneRelay::take_answer(std::uint64_t number) {

@@ -45,6 +45,9 @@ class LaneRelay {
   static bool is_its_number(std::uint64_t number) { return number >> 63 != 0; }
   // Ends the part that was sent under this number. Returns the number of its open publish, or 0.
   std::uint64_t take_answer(std::uint64_t number);
+  // Returns the part's open publish, and keeps the part, if this is the first of two half answers.
+  // Returns 0 otherwise.
+  std::uint64_t take_first_half(std::uint64_t number);
   // The leader has rejected that part, and so will reject the publisher's later parts for the lane.
   // The next leader would accept them, out of order, so they are never resent. Returns their open
   // publishes. Call before take_answer().
@@ -69,8 +72,9 @@ class LaneRelay {
     std::uint64_t number = 0;  // Of the latest attempt; 0 if it has never been sent.
     std::uint64_t open = 0;    // 0 once it is answered.
     Part part;
-    std::uint64_t sequence = 0;  // Of its call of send().
-    bool is_doomed = false;      // See doom_later().
+    std::uint64_t sequence = 0;     // Of its call of send().
+    bool is_doomed = false;         // See doom_later().
+    bool is_half_answered = false;  // In the latest attempt.
   };
   struct Lane {
     Place leader = nowhere;

@@ -100,6 +100,10 @@ OpenPublish* ReplicatedRouter::on(const hop::Committed& committed) {
     for (const std::uint64_t later : relay_.doom_later(committed.number, committed.publisher))
       open_.miss(*open_.find(later));
   }
+  if (OpenPublish* const open = open_.find(relay_.take_first_half(committed.number))) {
+    ++open->parts;  // This answer settles one part, and the other half is still open.
+    return open;
+  }
   return open_.find(relay_.take_answer(committed.number));
 }
 

@@ -5,6 +5,7 @@
 
 #include "broker/mqtt/age_claim.hpp"
 #include "broker/session/context/message_expiry.hpp"
+#include "broker/session/hop/joined_report.hpp"
 #include "broker/session/hop/state_request.hpp"
 #include "broker/session/publish/released_reports.hpp"
 #include "cluster/lanes/lane_id.hpp"
@@ -182,6 +183,8 @@ std::span<hop::StreamAppend> RuleEngine::ask_all(std::span<const std::size_t> pl
   if (!notices.empty())
     appends_.insert(appends_.begin(), std::move_iterator{notices.rbegin()},
                     std::move_iterator{notices.rend()});
+  if (settings_.cluster.is_replicated && settings_.cluster.supports(Feature::joined_reports))
+    join_reports(appends_);
   return finish();
 }
 

@@ -21,6 +21,7 @@ namespace naru::broker {
 template <class Word>
 class AfterCursor {
  public:
+  bool empty() const { return lists_->next.empty() && lists_->current.empty(); }
   void add(const Word& word) { lists_.edit().next.push_back(word); }
   // The cursor on its way says it already. REQUIRES: one is.
   void add_to_current(const Word& word) { lists_.edit().current.push_back(word); }

@@ -106,6 +106,13 @@ bool DeviceTable::apply(std::span<const storage::StatesChanged> records) {
   return apply_all(records);
 }
 
+void DeviceTable::apply(const storage::StatesChanged& record, BytesView result) {
+  note_logged(record);
+  const auto found = devices_.find(storage::StateChange::first_of(record.changes).device);
+  NARU_CHECK(found != devices_.end() && !result.empty());
+  set_state(found->second, result, true);
+}
+
 void DeviceTable::set_client(BytesView id, bool has_client) {
   const auto entry = find_or_add(id);
   entry->second.has_client = has_client;

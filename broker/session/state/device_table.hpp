@@ -44,6 +44,8 @@ class DeviceTable {
 
   // Returns false if a change does not fit its state. REQUIRES: none is deferred.
   bool apply(std::span<const storage::StatesChanged> records);
+  // The same for one change, whose result the leader has kept. REQUIRES: the device has a state.
+  void apply(const storage::StatesChanged& record, BytesView result);
   void apply(const storage::StatesCompacted& record);
   // States are outdated until apply_deferred().
   void defer(storage::StatesChanged record);

@@ -180,6 +180,11 @@ void LaneState::apply(const Record& record, std::uint64_t journal_number, const 
   std::visit(Applier{*this, record.head, journal_number, message, effects}, record.body);
 }
 
+void LaneState::apply_change(const Record& record, BytesView result) {
+  if (log_.advance({record.head.term, record.head.index}))
+    devices_.apply(std::get<StatesChanged>(record.body), result);
+}
+
 void LaneState::end_session(Client& client, Effects& effects) {
   if (!client.session) return;
   const SessionNumber number = client.session->number;
@@ -196,7 +201,7 @@ void LaneState::end_session(Client& client, Effects& effects) {
       effects.returned.push_back(answer_of(lent.place, AnswerKind::returned, lane_, number));
     }
   }
-  client.session->returns.append_to(effects.returned);
+  client.session->work->returns.append_to(effects.returned);
   if (client.session->group) {
     client.session->group->receipts.append_to(effects.received);
     effects.dropped_with_groups += queue.waiting();

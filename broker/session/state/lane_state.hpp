@@ -90,6 +90,8 @@ class LaneState {
   // none. A record that was applied before changes nothing. REQUIRES: index order.
   void apply(const storage::Record& record, std::uint64_t journal_number,
              const storage::MessageRef& message, Effects& effects);
+  // The same for a StatesChanged, whose `result` the leader has kept.
+  void apply_change(const storage::Record& record, BytesView result);
 
   LaneId lane() const { return lane_; }
   cluster::LaneLog& log() { return log_; }

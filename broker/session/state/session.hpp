@@ -21,15 +21,30 @@
 
 namespace naru::broker {
 
+// What a leader keeps for a session while it changes filters, receives QoS 2 or is in a group.
+struct SessionWork {
+  bool empty() const {
+    return filter_hops.empty() && volatile_inbound.empty() && volatile_bytes == 0 &&
+           receiving.empty() && returns.empty();
+  }
+
+  std::vector<std::variant<hop::Subscribe, hop::Unsubscribe>> filter_hops;
+  // QoS 2 before PUBREL that only connected clients wanted: the session's, but only in memory.
+  boost::unordered_flat_map<std::uint16_t, storage::MessageRef> volatile_inbound;
+  std::uint64_t volatile_bytes = 0;                    // Of them, until they are out.
+  boost::unordered_flat_set<std::uint16_t> receiving;  // Inbound ids being committed.
+  // QoS 2 that it gives back: nobody else may have it before.
+  AfterCursor<hop::GroupAnswer> returns;
+};
+
 // Every replica holds one for each offline device, so rarely used members are allocated on demand.
 struct Session {
   // Frees the tables that are empty. Call when the client disconnects.
   void free_unused() {
     inbound.free_if_empty();
-    volatile_inbound.free_if_empty();
     commands.free_if_empty();
     lent.free_if_empty();
-    if (receiving->empty()) receiving.reset();
+    if (work->empty()) work.reset();
   }
 
   SessionNumber number = 0;
@@ -45,18 +60,12 @@ struct Session {
   std::uint8_t cursors_in_flight = 0;
   bool fetching = false, dirty = false;
   // Set when a change of subscriptions is submitted; cleared when it is committed or has failed.
-  // Later requests wait in filter_hops.
+  // Later requests wait in SessionWork::filter_hops.
   bool filters_in_flight = false;
-  Lazy<std::vector<std::variant<hop::Subscribe, hop::Unsubscribe>>> filter_hops;
-  // QoS 2 before PUBREL that only connected clients wanted: the session's, but only in memory.
-  LazyMap<std::uint16_t, storage::MessageRef> volatile_inbound;
-  std::uint64_t volatile_bytes = 0;                          // Of them, until they are out.
-  Lazy<boost::unordered_flat_set<std::uint16_t>> receiving;  // Inbound ids being committed.
-  LazyMap<std::uint64_t, Bytes> commands;                    // Queue number -> command id.
-  LazyMap<std::uint64_t, Lent> lent;                         // Queue number -> whose it is.
-  // QoS 2 that it gives back: nobody else may have it before.
-  AfterCursor<hop::GroupAnswer> returns;
-  std::unique_ptr<Group> group;  // Set where the session is a group's.
+  Lazy<SessionWork> work;
+  LazyMap<std::uint64_t, Bytes> commands;  // Queue number -> command id.
+  LazyMap<std::uint64_t, Lent> lent;       // Queue number -> whose it is.
+  std::unique_ptr<Group> group;            // Set where the session is a group's.
 };
 
 struct Client {

@@ -15,8 +15,9 @@ void SessionQueue::enqueue(std::uint64_t number, Entry entry,
                            std::vector<std::uint32_t> subscription_ids) {
   if (number <= last_) return;
   NARU_CHECK(number == last_ + 1);
+  Backlog& open = backlog();
   if (!subscription_ids.empty()) {
-    auto& lists = id_lists_.edit();
+    auto& lists = open.id_lists.edit();
     if (lists.empty()) lists.emplace_back();
     const auto same = std::ranges::find(lists, subscription_ids);
     entry.ids = static_cast<std::uint32_t>(same - lists.begin());
@@ -24,23 +25,25 @@ void SessionQueue::enqueue(std::uint64_t number, Entry entry,
   }
   last_ = number;
   reserved_ = std::max(reserved_, last_);
-  reserved_bytes_ -= std::min<std::uint64_t>(reserved_bytes_, entry.size);
-  if (reserved_ == last_) reserved_bytes_ = 0;
-  bytes_ += entry.size;
-  entries_.push_back(std::move(entry));
+  open.reserved_bytes -= std::min<std::uint64_t>(open.reserved_bytes, entry.size);
+  if (reserved_ == last_) open.reserved_bytes = 0;
+  open.bytes += entry.size;
+  open.entries.push_back(std::move(entry));
 }
 
 std::uint64_t SessionQueue::skip_to(std::uint64_t number) {
+  if (last_ + 1 >= number) return 0;
   std::uint64_t missing = 0;
+  Backlog& open = backlog();
   for (; last_ + 1 < number; ++missing) {
     Entry lost;
     lost.state = State::done;
-    entries_.push_back(lost);
+    open.entries.push_back(lost);
     ++last_;
-    ++done_ahead_;
+    ++open.done_ahead;
   }
   reserved_ = std::max(reserved_, last_);
-  if (missing != 0) moved_through_ = std::max(moved_through_, last_);
+  open.moved_through = std::max(open.moved_through, last_);
   trim();
   return missing;
 }
@@ -48,11 +51,12 @@ std::uint64_t SessionQueue::skip_to(std::uint64_t number) {
 void SessionQueue::apply(const storage::CursorRow& cursor) {
   const bool was_dirty = dirty_;
   sent_through_ = std::max(sent_through_, cursor.sent_through);
-  if (entries_.size() == head_ && cursor.acked_through > acked_through_) {
+  Backlog& open = backlog();
+  if (open.entries.size() == open.head && cursor.acked_through > acked_through_) {
     acked_through_ = cursor.acked_through;  // On a replica or at a start, before the entries.
     last_ = std::max(last_, acked_through_);
     reserved_ = std::max(reserved_, last_);
-    next_ = acked_through_ + 1;
+    open.next = acked_through_ + 1;
   }
   while (acked_through_ < cursor.acked_through) drop(acked_through_ + 1);
   for (const std::uint64_t number : cursor.done) {
@@ -61,18 +65,17 @@ void SessionQueue::apply(const storage::CursorRow& cursor) {
   for (const std::uint64_t number : cursor.released) {
     if (number <= acked_through_ || number > last_) continue;
     Entry& entry = at(number);
-    if (entry.state == State::releasing) releasing_.edit().push_back(number);
+    if (entry.state == State::releasing) open.releasing.edit().push_back(number);
     if (entry.state != State::done) entry.state = State::released;
     entry.message.reset();
-    moved_through_ = std::max(moved_through_, number);
+    open.moved_through = std::max(open.moved_through, number);
   }
-  // A follower has no connection, so detach() never frees its entries.
-  if (!attached() && entries_.empty()) entries_.shrink_to_fit();
+  free_if_idle();      // A follower has no connection, so it never calls detach().
   dirty_ = was_dirty;  // What came from the disk need not go there.
 }
 
 std::size_t SessionQueue::stored() const {
-  return static_cast<std::size_t>(last_ - acked_through_) - done_ahead_;
+  return static_cast<std::size_t>(last_ - acked_through_) - backlog_->done_ahead;
 }
 
 std::size_t SessionQueue::waiting() const {
@@ -80,29 +83,36 @@ std::size_t SessionQueue::waiting() const {
 }
 
 void SessionQueue::attach(std::uint16_t window) {
-  dropped_through_ = 0;
+  Backlog& open = backlog();
+  open.dropped_through = 0;
   window_ = window;
-  in_flight_ = 0;
-  in_flight_bytes_ = 0;
-  next_ = acked_through_ + 1;
-  for (std::size_t i = head_; i < entries_.size(); ++i) {
-    if (entries_[i].state == State::sent) entries_[i].state = State::waiting;
+  open.in_flight = 0;
+  open.in_flight_bytes = 0;
+  open.next = acked_through_ + 1;
+  for (std::size_t i = open.head; i < open.entries.size(); ++i) {
+    if (open.entries[i].state == State::sent) open.entries[i].state = State::waiting;
   }
 }
 
 void SessionQueue::detach() {
-  dropped_through_ = 0;
+  Backlog& open = backlog();
+  open.dropped_through = 0;
   window_ = 0;
-  for (std::size_t i = head_; i < entries_.size(); ++i) entries_[i].message.reset();
-  if (releasing_->empty()) releasing_.reset();
-  if (!entries_.empty()) return;
-  entries_.shrink_to_fit();
-  id_lists_.reset();
+  for (std::size_t i = open.head; i < open.entries.size(); ++i) open.entries[i].message.reset();
+  if (open.releasing->empty()) open.releasing.reset();
+  free_if_idle();
+}
+
+void SessionQueue::free_if_idle() {
+  if (!attached() && reserved_ == last_ && backlog_->entries.empty() &&
+      backlog_->releasing->empty())
+    backlog_.reset();
 }
 
 std::uint64_t SessionQueue::next_to_send() const {
-  if (in_flight_ >= window_ || in_flight_bytes_ >= in_flight_bytes_max) return 0;
-  std::uint64_t number = next_;
+  const Backlog& open = *backlog_;
+  if (open.in_flight >= window_ || open.in_flight_bytes >= in_flight_bytes_max) return 0;
+  std::uint64_t number = open.next;
   while (number <= last_ && at(number).state == State::done) ++number;
   // An id is never given to two open entries: the entry waits until its id is free.
   if (number > last_ || number - acked_through_ > queue_packet_ids) return 0;
@@ -119,23 +129,25 @@ bool SessionQueue::is_open(std::uint64_t number) const {
 
 const SessionQueue::Entry& SessionQueue::at(std::uint64_t number) const {
   NARU_CHECK(number > acked_through_ && number <= last_);
-  return entries_[head_ + static_cast<std::size_t>(number - acked_through_ - 1)];
+  const Backlog& open = *backlog_;
+  return open.entries[open.head + static_cast<std::size_t>(number - acked_through_ - 1)];
 }
 
 const std::vector<std::uint32_t>& SessionQueue::subscription_ids(const Entry& entry) const {
   static const std::vector<std::uint32_t> none;
-  return entry.ids == 0 ? none : (*id_lists_)[entry.ids];
+  return entry.ids == 0 ? none : (*backlog_->id_lists)[entry.ids];
 }
 
 void SessionQueue::on_sent(std::uint64_t number) {
   Entry& entry = at(number);
   if (entry.state == State::waiting) entry.state = State::sent;
   entry.message.reset();
-  ++in_flight_;
-  in_flight_bytes_ += entry.size;
-  next_ = number + 1;
-  moved_through_ = std::max(moved_through_, number);
-  surely_sent_through_ = std::max(surely_sent_through_, number);
+  Backlog& open = backlog();
+  ++open.in_flight;
+  open.in_flight_bytes += entry.size;
+  open.next = number + 1;
+  open.moved_through = std::max(open.moved_through, number);
+  open.surely_sent_through = std::max(open.surely_sent_through, number);
   if (number <= sent_through_) return;
   sent_through_ = number;
   sent_dirty_ = true;
@@ -158,7 +170,7 @@ std::uint64_t SessionQueue::find(std::uint16_t packet_id) const {
   const std::uint64_t ahead =
       (wanted + queue_packet_ids - base % queue_packet_ids) % queue_packet_ids;
   const std::uint64_t number = base + ahead;
-  return number < next_ && number <= last_ ? number : 0;
+  return number < backlog_->next && number <= last_ ? number : 0;
 }
 
 bool SessionQueue::on_puback(std::uint64_t number) {
@@ -172,7 +184,7 @@ bool SessionQueue::on_puback(std::uint64_t number) {
 bool SessionQueue::on_pubrec(std::uint64_t number) {
   Entry& entry = at(number);
   if (entry.state == State::released) {  // The client asks again for the PUBREL.
-    releasing_.edit().push_back(number);
+    backlog().releasing.edit().push_back(number);
     return true;
   }
   if (entry.state == State::releasing) return true;
@@ -193,7 +205,7 @@ void SessionQueue::drop(std::uint64_t number) {
   if (number <= acked_through_) return;
   Entry& entry = at(number);
   if (entry.state == State::done) return;
-  if (entry.state != State::waiting && window_ != 0 && number < next_) land(entry);
+  if (entry.state != State::waiting && window_ != 0 && number < backlog().next) land(entry);
   finish(number);
 }
 
@@ -205,10 +217,12 @@ std::uint64_t SessionQueue::drop_oldest_waiting() {
     return entry.state == State::waiting ||
            (away && entry.state == State::sent && (entry.options & 3) == 1);
   };
-  const std::uint64_t begin = std::max(away ? 0 : next_, acked_through_ + 1);
-  for (std::uint64_t number = std::max(begin, dropped_through_ + 1); number <= last_; ++number) {
+  Backlog& open = backlog();
+  const std::uint64_t begin = std::max(away ? 0 : open.next, acked_through_ + 1);
+  for (std::uint64_t number = std::max(begin, open.dropped_through + 1); number <= last_;
+       ++number) {
     if (!may_go(at(number))) continue;
-    dropped_through_ = number;
+    open.dropped_through = number;
     drop(number);
     return number;
   }
@@ -217,37 +231,42 @@ std::uint64_t SessionQueue::drop_oldest_waiting() {
 
 // It is no longer on its way.
 void SessionQueue::land(const Entry& entry) {
-  --in_flight_;
-  in_flight_bytes_ -= entry.size;
+  Backlog& open = backlog();
+  --open.in_flight;
+  open.in_flight_bytes -= entry.size;
 }
 
 void SessionQueue::finish(std::uint64_t number) {
   Entry& entry = at(number);
   entry.state = State::done;
   entry.message.reset();
-  bytes_ -= entry.size;
-  ++done_ahead_;
+  Backlog& open = backlog();
+  open.bytes -= entry.size;
+  ++open.done_ahead;
   dirty_ = true;
-  moved_through_ = std::max(moved_through_, number);
+  open.moved_through = std::max(open.moved_through, number);
   trim();
 }
 
 void SessionQueue::trim() {
-  while (head_ < entries_.size() && entries_[head_].state == State::done) {
-    ++head_;
+  Backlog& open = backlog();
+  while (open.head < open.entries.size() && open.entries[open.head].state == State::done) {
+    ++open.head;
     ++acked_through_;
-    --done_ahead_;
+    --open.done_ahead;
   }
-  if (next_ <= acked_through_) next_ = acked_through_ + 1;
-  if (head_ == entries_.size()) {
-    entries_.clear();
-    head_ = 0;
-    if (id_lists_.is_allocated()) id_lists_.edit().clear();
-  } else if (head_ >= trim_at && head_ * 2 >= entries_.size()) {
-    entries_.erase(entries_.begin(), entries_.begin() + static_cast<std::ptrdiff_t>(head_));
-    head_ = 0;
+  if (open.next <= acked_through_) open.next = acked_through_ + 1;
+  if (open.head == open.entries.size()) {
+    open.entries.clear();
+    open.head = 0;
+    if (open.id_lists.is_allocated()) open.id_lists.edit().clear();
+  } else if (open.head >= trim_at && open.head * 2 >= open.entries.size()) {
+    open.entries.erase(open.entries.begin(),
+                       open.entries.begin() + static_cast<std::ptrdiff_t>(open.head));
+    open.head = 0;
   }
-  if (entries_.capacity() > 4 * std::max(entries_.size(), trim_at)) entries_.shrink_to_fit();
+  if (open.entries.capacity() > 4 * std::max(open.entries.size(), trim_at))
+    open.entries.shrink_to_fit();
 }
 
 storage::CursorRow SessionQueue::take_cursor() {
@@ -264,9 +283,10 @@ storage::CursorRow SessionQueue::cursor() const {
   storage::CursorRow cursor;
   cursor.acked_through = acked_through_;
   cursor.sent_through = sent_through_;
-  // Not only up to next_: after a reconnect that is back at the oldest, and what was said of those
-  // behind it still holds.
-  for (std::uint64_t number = acked_through_ + 1; number <= moved_through_; ++number) {
+  const Backlog& open = *backlog_;
+  // Not only up to `next`: after a reconnect that is back at the oldest, and what was said of
+  // those behind it still holds.
+  for (std::uint64_t number = acked_through_ + 1; number <= open.moved_through; ++number) {
     const State state = at(number).state;
     if (state == State::done) cursor.done.push_back(number);
     if (state == State::releasing || state == State::released) cursor.released.push_back(number);
@@ -275,8 +295,8 @@ storage::CursorRow SessionQueue::cursor() const {
 }
 
 std::vector<std::uint64_t> SessionQueue::take_released() {
-  if (!releasing_.is_allocated()) return {};
-  return std::exchange(releasing_.edit(), {});
+  if (!backlog_->releasing.is_allocated()) return {};
+  return std::exchange(backlog().releasing.edit(), {});
 }
 
 void SessionQueue::encode_durable(Bytes& out) const {

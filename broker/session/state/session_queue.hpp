@@ -58,31 +58,37 @@ class SessionQueue {
 
   // ---- leader's side ----
   std::uint64_t reserve(std::uint64_t size = 0) {
-    reserved_bytes_ += size;
+    backlog().reserved_bytes += size;
     return ++reserved_;
   }
-  void rewind() { reserved_ = last_, reserved_bytes_ = 0; }
+  void rewind() {
+    reserved_ = last_;
+    if (backlog_.is_allocated()) backlog_.edit().reserved_bytes = 0;
+  }
   std::uint64_t last() const { return last_; }
   std::uint64_t acked_through() const { return acked_through_; }
   bool is_open(std::uint64_t number) const;  // It is there, and its client does not have it yet.
   std::size_t stored() const;                // Not done, in flight or not.
   std::size_t waiting() const;               // The same with what is being committed.
-  std::size_t in_flight() const { return in_flight_; }
-  std::uint64_t in_flight_bytes() const { return in_flight_bytes_; }
-  std::size_t size() const { return entries_.size() - head_; }
-  std::uint64_t bytes() const { return bytes_; }  // Of what is stored.
-  std::uint64_t promised_bytes() const { return bytes_ + reserved_bytes_; }
+  bool has_backlog() const { return backlog_.is_allocated(); }
+  std::size_t in_flight() const { return backlog_->in_flight; }
+  std::uint64_t in_flight_bytes() const { return backlog_->in_flight_bytes; }
+  std::size_t size() const { return backlog_->entries.size() - backlog_->head; }
+  std::uint64_t bytes() const { return backlog_->bytes; }  // Of what is stored.
+  std::uint64_t promised_bytes() const { return backlog_->bytes + backlog_->reserved_bytes; }
   // Of the oldest entry that is not done; 0 when there is none.
   std::uint64_t oldest_journal_number() const {
-    return head_ == entries_.size() ? 0 : entries_[head_].journal_number;
+    return backlog_->head == backlog_->entries.size()
+               ? 0
+               : backlog_->entries[backlog_->head].journal_number;
   }
 
   // A connection begins: everything not done is to be sent again, oldest first.
   void attach(std::uint16_t window);
   void detach();
   // The client holds a delivery that is not in the queue. It takes a place in the window.
-  void add_orphan() { ++in_flight_; }
-  void finish_orphan() { --in_flight_; }
+  void add_orphan() { ++backlog().in_flight; }
+  void finish_orphan() { --backlog().in_flight; }
   bool attached() const { return window_ != 0; }
 
   // The next number to send, 0 when the window is full or nothing waits. Skips what is done.
@@ -92,7 +98,7 @@ class SessionQueue {
   const std::vector<std::uint32_t>& subscription_ids(const Entry& entry) const;
   // Perhaps, and for sure: after a crash that is not the same.
   bool sent_before(std::uint64_t number) const { return number <= sent_through_; }
-  bool surely_sent(std::uint64_t number) const { return number <= surely_sent_through_; }
+  bool surely_sent(std::uint64_t number) const { return number <= backlog_->surely_sent_through; }
   void on_sent(std::uint64_t number);
   // After a crash: its client was connected, and may have all that one window holds.
   void may_have_sent(std::uint16_t window);
@@ -123,32 +129,42 @@ class SessionQueue {
   void encode_durable(Bytes& out) const;
 
  private:
+  // An offline session with an empty queue has none.
+  struct Backlog {
+    std::vector<Entry> entries;  // entries[head] has number acked_through_ + 1.
+    std::size_t head = 0;
+    std::uint64_t next = 1;
+    std::uint64_t surely_sent_through = 0;
+    std::uint64_t moved_through = 0;    // All that is done, sent or released is at or below it.
+    std::uint64_t dropped_through = 0;  // Where drop_oldest_waiting() goes on.
+    std::uint64_t bytes = 0;
+    std::uint64_t reserved_bytes = 0;  // About: a command's do not count.
+    std::size_t in_flight = 0;
+    std::uint64_t in_flight_bytes = 0;
+    std::size_t done_ahead = 0;  // Done entries above acked_through_.
+    Lazy<std::vector<std::vector<std::uint32_t>>> id_lists;
+    Lazy<std::vector<std::uint64_t>> releasing;
+  };
+
+  Backlog& backlog() {
+    if (!backlog_.is_allocated()) backlog_.edit().next = acked_through_ + 1;
+    return backlog_.edit();
+  }
+  void free_if_idle();
   void finish(std::uint64_t number);
   void land(const Entry& entry);
   storage::CursorRow cursor() const;
   void trim();
 
-  std::vector<Entry> entries_;  // entries_[head_] has number acked_through_ + 1.
-  std::size_t head_ = 0;
-  Lazy<std::vector<std::vector<std::uint32_t>>> id_lists_;
+  Lazy<Backlog> backlog_;
   std::uint64_t acked_through_ = 0;
   std::uint64_t last_ = 0;
   std::uint64_t reserved_ = 0;
-  std::uint64_t next_ = 1;
   std::uint64_t sent_through_ = 0;
-  std::uint64_t surely_sent_through_ = 0;
-  std::uint64_t moved_through_ = 0;    // All that is done, sent or released is at or below it.
-  std::uint64_t dropped_through_ = 0;  // Where drop_oldest_waiting() goes on.
-  std::uint64_t bytes_ = 0;
-  std::uint64_t reserved_bytes_ = 0;  // About: a command's do not count.
-  std::size_t in_flight_ = 0;
-  std::uint64_t in_flight_bytes_ = 0;
-  std::size_t done_ahead_ = 0;  // Done entries above acked_through_.
-  std::uint16_t window_ = 0;    // 0: nobody is attached.
+  std::uint16_t window_ = 0;  // 0: nobody is attached.
   bool dirty_ = false;
   bool urgent_ = false;
   bool sent_dirty_ = false;  // No cursor has been taken since more was sent than ever before.
-  Lazy<std::vector<std::uint64_t>> releasing_;
 };
 
 }  // namespace naru::broker

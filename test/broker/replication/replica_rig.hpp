@@ -12,7 +12,7 @@ namespace naru::broker::replica_rig {
 // Holds the chunks that were written since the last erasure.
 class ChunkMachine final : public StateMachine {
  public:
-  bool defer_entry(const SharedBytes& data) override { return data->starts_with('d'); }
+  bool defer_entry(const raft::EntryData& data) override { return data->starts_with('d'); }
   bool prepare_entry(BytesView, StoreMillis) override { return true; }
   void prepare_erase() override { written.clear(); }
   bool prepare_chunk(BytesView chunk, const storage::TimeShift&) override {

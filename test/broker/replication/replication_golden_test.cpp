@@ -39,7 +39,8 @@ std::vector<peer::Message> sample_messages() {
           peer::PayloadMissing{"name"},
           peer::SharingChunk{{3, {2, 900}, sample_configuration(), 77, 1, true, "rows"},
                              {{"name", "bytes"}}},
-          peer::Rests{{{256, {3, 900}}}}};
+          peer::Rests{{{256, {3, 900}}}},
+          peer::Beat{{{70'000, std::make_shared<const Bytes>("\1data")}}, "rows"}};
 }
 
 // The first block of a replica that has one entry.
@@ -68,8 +69,7 @@ TEST_CASE("Replication messages and log rows keep their bytes", "[replication][g
   REQUIRE(messages.size() == std::variant_size_v<peer::Message>);
   for (const peer::Message& message : messages) {
     peer::Frame frame{70'000, {}};
-    Bytes scratch;
-    frame.add(200, message, scratch);
+    frame.add(200, message);
     Bytes bytes;
     encode_fields(frame, bytes);
     golden.compare("frame " + std::to_string(message.index()), bytes);
@@ -86,6 +86,9 @@ TEST_CASE("Replication messages and log rows keep their bytes", "[replication][g
   golden.compare("claims seen", peer::encode_leader_mail(peer::ClaimsSeen{5}));
   golden.compare("block key", block_key(70'000));
   golden.compare("block", sample_block());
+  Bytes with_batches = "block";
+  add_batches({{std::make_shared<const Bytes>("\3zstd")}, {{1, 0, {0, 300, 200}}}}, with_batches);
+  golden.compare("block with batches", with_batches);
   const OriginRow origin{{1, 2, 3, 4}, "stream", "rule", 900, 31};
   golden.compare("origin key", origin_key(200, origin));
   golden.compare("origin", storage::encode_row(origin));

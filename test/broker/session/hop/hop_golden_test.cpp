@@ -47,6 +47,11 @@ TEST_CASE("B54: every hop has its golden bytes, on which nodes of two releases a
   Bytes bytes;
   encode_variant(Hop{numbered}, bytes);
   golden.compare("hop queue_deliver numbered", bytes);
+  auto joined = std::get<hop::StreamAppend>(hops[Hop{hop::StreamAppend{}}.index()]);
+  joined.report_note = "report";
+  bytes.clear();
+  encode_variant(Hop{joined}, bytes);
+  golden.compare("hop stream_append with report", bytes);
   CHECK(golden.left_over() == std::vector<std::string>{});
 }
 

@@ -37,7 +37,7 @@ TEST_CASE("Every kind of hop survives being bytes", "[hop]") {
       CHECK_FALSE(decode_variant(ExactBuffer{BytesView{bytes}.substr(0, n)}.view(), ignored));
     }
     Hop ignored;
-    CHECK_FALSE(decode_variant(bytes + '\0', ignored));
+    CHECK_FALSE(decode_variant(bytes + '\1', ignored));  // A zero can be an empty last field.
   }
 }
 

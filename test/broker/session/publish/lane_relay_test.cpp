@@ -6,6 +6,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "broker/session/hop/joined_report.hpp"
+
 namespace naru::broker::lane_relay_test {
 namespace {
 
@@ -72,6 +74,22 @@ TEST_CASE_METHOD(Fixture, "Parts behind a rejected one are not resent", "[lane_r
   CHECK(relay.take_answer(rejected) == 1);
   CHECK(lead(3) == Numbers{3});
   CHECK(answer(sent_to(3)) == Numbers{2});
+  CHECK(relay.size() == 0);
+}
+
+TEST_CASE_METHOD(Fixture, "A part needs both half answers of one attempt", "[lane_relay]") {
+  send(1, car);
+  const std::uint64_t first = sent_to(2).front();
+  CHECK(relay.take_first_half(first) == 0);
+  CHECK(relay.take_first_half(first | half_answer) == 1);
+  CHECK(lead(3).empty());
+  CHECK(relay.take_first_half(first | half_answer) == 0);
+  CHECK(relay.take_answer(first | half_answer) == 0);
+  const std::uint64_t second = sent_to(3).at(0) | half_answer;
+  CHECK(relay.take_first_half(second) == 1);
+  CHECK(relay.size() == 1);
+  CHECK(relay.take_first_half(second) == 0);
+  CHECK(relay.take_answer(second) == 1);
   CHECK(relay.size() == 0);
 }
 

@@ -9,7 +9,24 @@
 namespace naru::broker::session_memory_test {
 
 TEST_CASE("A session stays within its memory budget", "[session]") {
-  CHECK(sizeof(Session) <= 328);
+  CHECK(sizeof(Session) <= 184);
+}
+
+TEST_CASE("An offline session's queue takes memory only while it has entries", "[session]") {
+  SessionQueue queue;
+  queue.apply({40, 40, {}, {}});
+  CHECK_FALSE(queue.has_backlog());
+  queue.enqueue(queue.reserve(), {7, nullptr, 10, 0, 1}, {});
+  queue.detach();
+  REQUIRE(queue.waiting() == 1);
+  queue.attach(5);
+  REQUIRE(queue.next_to_send() == 41);
+  queue.on_sent(41);
+  REQUIRE(queue.on_puback(41));
+  queue.detach();
+  CHECK_FALSE(queue.has_backlog());
+  CHECK(queue.take_cursor().acked_through == 41);
+  CHECK(queue.reserve() == 42);
 }
 
 TEST_CASE("A Lazy allocates only when it is edited", "[base]") {
@@ -42,13 +59,13 @@ TEST_CASE("A copy of a LazyMap is independent", "[session]") {
 TEST_CASE("Freeing a session's unused memory keeps pending entries", "[session]") {
   Session session;
   session.commands[1] = "reboot";
-  session.receiving.edit().insert(3);
+  session.work.edit().receiving.insert(3);
   session.free_unused();
   CHECK(session.commands.contains(1));
-  CHECK(session.receiving->contains(3));
-  session.receiving.edit().erase(3);
+  CHECK(session.work->receiving.contains(3));
+  session.work.edit().receiving.erase(3);
   session.free_unused();
-  CHECK_FALSE(session.receiving.is_allocated());
+  CHECK_FALSE(session.work.is_allocated());
 }
 
 }  // namespace naru::broker::session_memory_test
