@@ -67,7 +67,7 @@ void LaneFleet::on(hop::StreamAppend& append) {
 bool LaneFleet::log_report(const hop::StreamAppend& report, UnitDraft& unit) {
   if (!context_.room.sessions) return false;
   presence_.on_report(report);
-  return telemetry_.log(report, head_of_report(report), unit);
+  return telemetry_.try_log(report, head_of_report(report), unit);
 }
 
 void LaneFleet::add_guard_times(BytesView device, const CommandGuard& guard,

@@ -38,7 +38,8 @@ WallMillis end_of_loss(const ReportHead& head) {
 
 }  // namespace
 
-bool LaneTelemetry::log(const hop::StreamAppend& report, const ReportHead& head, UnitDraft& unit) {
+bool LaneTelemetry::try_log(const hop::StreamAppend& report, const ReportHead& head,
+                            UnitDraft& unit) {
   return context_.settings.fleet.devices_per_lane != 0 && head.kind == ReportHead::Kind::sample &&
          !open_.contains(report.key) && !report.message.message->view().is_will() &&
          states_.log_report(report, head.evidence, unit);
@@ -49,7 +50,7 @@ void LaneTelemetry::on(hop::StreamAppend& append) {
   if (context_.settings.fleet.devices_per_lane == 0) return context_.units.accept(append.reply);
   const ReportHead head = head_of_report(append);
   const bool is_lost = head.kind == ReportHead::Kind::lost;
-  if (UnitDraft unit{context_.units}; log(append, head, unit))
+  if (UnitDraft unit{context_.units}; try_log(append, head, unit))
     return states_.acknowledge(append, unit);
   const auto [merged, reason] = is_lost ? MergeResult{Merged::refused} : merge(append, head);
   if (merged == Merged::whole) return;

@@ -33,7 +33,7 @@ class LaneTelemetry {
 
   void on(hop::StreamAppend& append);
   // Returns false, and does nothing, unless the report is ordinary. It is not answered.
-  bool log(const hop::StreamAppend& report, const ReportHead& head, UnitDraft& unit);
+  bool try_log(const hop::StreamAppend& report, const ReportHead& head, UnitDraft& unit);
   // Returns the device's document if it has changes that are not written yet, or else null.
   const LaneDeviceStates::Draft* unwritten(BytesView device) const;
   // Call before anything else writes state. REQUIRES: no unit with records is being drafted.

@@ -124,7 +124,10 @@ def test_naru_warns_of_a_slip(site, words, warning):
         "alert set far --when lat>60",
     ],
 )
-def test_names_that_match_get_no_warning(site, words):
+def test_names_that_match_get_no_warning(site, dial, words):
+    car = dial(site, V5)
+    car.connect("car-0001")
+    car.publish("vehicles/car-0001/telemetry", b'{"lat":51}', qos=1)
     assert run_naru(site, *words.split()).stderr == ""
 
 
