@@ -8,7 +8,7 @@
 
 #include "broker/text/json/exact_json.hpp"
 #include "broker/text/json/json_fault.hpp"
-#include "broker/text/json/json_scan.hpp"
+#include "broker/text/json/json_members.hpp"
 #include "broker/text/json/number_text.hpp"
 #include "storage/base/check.hpp"
 
@@ -19,6 +19,8 @@ void check_document(BytesView text) {
   const auto json = parse_exact_json(text, scan_depth_max);
   NARU_CHECK(json || !is_json(text));
   NARU_CHECK(describe_json_fault(text).has_value() != is_json(text));
+  std::vector<JsonMember> members;
+  NARU_CHECK(scan_members(text, members) == is_json(text));
   if (!json) return;
   const Bytes written = dump_exact_json(*json);
   const auto again = parse_exact_json(written, scan_depth_max);

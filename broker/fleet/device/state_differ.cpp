@@ -40,15 +40,8 @@ bool StateDiffer::read_head(ByteReader& row, DeviceState& head) {
 
 std::optional<BytesView> StateDiffer::diff(BytesView row, const DeviceState& head, BytesView report,
                                            WallMillis at, bool is_device_time) {
-  static const std::array<JsonPath, 1> whole;
-  std::array<JsonSpan, 1> found;
-  if (report.size() > state_bytes_max || !scan_json(report, whole, found) ||
-      found[0].kind != JsonSpan::Kind::object)
-    return std::nullopt;
-  paths_.clear();
-  paths_.reserve(state_bytes_max);
-  values_.clear();
-  if (!flatten(found[0].raw, {}, 1) || paths_.size() + report.size() > state_bytes_max)
+  if (report.size() > state_bytes_max || !scan_members(report, members_) || !flatten() ||
+      paths_.size() + report.size() > state_bytes_max)
     return std::nullopt;
   std::ranges::sort(values_, [](const Value& a, const Value& b) {
     return a.prefix != b.prefix ? a.prefix < b.prefix : a.path < b.path;
@@ -71,32 +64,37 @@ std::optional<BytesView> StateDiffer::diff(BytesView row, const DeviceState& hea
   return edits_;
 }
 
-// NOLINTNEXTLINE(misc-no-recursion): bounded by state_depth_max.
-bool StateDiffer::flatten(BytesView object, BytesView parent, std::size_t depth) {
-  const std::size_t before = values_.size();
-  JsonWalk walk{object};
-  for (JsonWalk::Entry each; walk.next(each);) {
-    const BytesView name{&each.name[1], each.name.size() - 2};
+// Returns false for an object without members, at any level.
+bool StateDiffer::flatten() {
+  paths_.clear();
+  paths_.reserve(state_bytes_max);
+  values_.clear();
+  std::array<BytesView, state_depth_max> parents{};  // Of the members at each depth, from 1.
+  std::size_t depth_min = 1;                         // Of the next member.
+  for (const auto& [depth, name, value] : members_) {
+    const BytesView parent = parents[depth - 1];
     const std::size_t start = paths_.size(), size = parent.size() + name.size() + 1;
-    if (start + size > state_bytes_max || name.find('\\') != BytesView::npos ||
-        each.value.kind == JsonSpan::Kind::null)
+    if (depth < depth_min || start + size > state_bytes_max || name.find('\\') != BytesView::npos ||
+        value.kind == JsonSpan::Kind::null)
       return false;
     paths_.resize(start + size);
     std::ranges::copy(name, std::ranges::copy(parent, &paths_[start]).out);
     const BytesView path{&paths_[start], size};
-    if (each.value.kind == JsonSpan::Kind::object) {
-      if (depth == state_depth_max || !flatten(each.value.raw, path, depth + 1)) return false;
+    if (value.kind == JsonSpan::Kind::object) {
+      if (depth == state_depth_max) return false;
+      parents[depth] = path;
+      depth_min = depth + 1;
       continue;
     }
+    depth_min = 0;
     // The number of brackets is an upper bound for the nesting.
     const auto opens = [](char c) { return c == '[' || c == '{'; };
-    if (each.value.kind == JsonSpan::Kind::array &&
-        depth + static_cast<std::size_t>(std::ranges::count_if(each.value.raw, opens)) >
-            state_depth_max)
+    if (value.kind == JsonSpan::Kind::array &&
+        depth + static_cast<std::size_t>(std::ranges::count_if(value.raw, opens)) > state_depth_max)
       return false;
-    values_.push_back({prefix_of_path(path), path, each.value.raw});
+    values_.push_back({prefix_of_path(path), path, value.raw});
   }
-  return values_.size() != before;
+  return depth_min == 0;
 }
 
 // Both lists are sorted. A value whose path is new or repeated is never reached.

@@ -12,6 +12,7 @@
 #include <optional>
 #include <vector>
 #include "broker/fleet/device/device_state.hpp"
+#include "broker/text/json/json_members.hpp"
 #include "storage/base/byte_reader.hpp"
 
 namespace naru::broker {
@@ -39,10 +40,11 @@ class StateDiffer {
     bool is_different = false;  // From the stored value.
   };
 
-  bool flatten(BytesView object, BytesView parent, std::size_t depth);
+  bool flatten();
   bool edit_reported(ByteReader& row, std::size_t left_at_head, WallMillis at, bool is_device_time);
   bool keeps_delta(ByteReader& row);
 
+  std::vector<JsonMember> members_;
   std::vector<char> paths_;  // Never grows beyond its capacity, so views stay valid.
   std::vector<Value> values_;
   std::size_t bytes_ = 0;  // As DeviceState::bytes(), after the change.

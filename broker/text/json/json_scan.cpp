@@ -2,7 +2,9 @@
 
 #include <array>
 #include <charconv>
+#include <utility>
 
+#include "broker/text/json/json_members.hpp"
 #include "storage/base/check.hpp"
 
 namespace naru::broker {
@@ -60,6 +62,7 @@ class Scanner {
     return at_ == end_;
   }
   const char* position() const { return at_; }
+  void list_members(std::vector<JsonMember>& members) { members_ = &members; }
 
  private:
   void skip_space() {
@@ -95,7 +98,8 @@ class Scanner {
     const auto only_if = [](bool good, SpanKind kind) { return good ? kind : SpanKind::missing; };
     switch (*at_) {
       case '{': return only_if(depth < scan_depth_max && object(wanted, depth), SpanKind::object);
-      case '[': return only_if(depth < scan_depth_max && array(wanted, depth), SpanKind::array);
+      case '[':
+        return only_if(depth < scan_depth_max && unlisted_array(wanted, depth), SpanKind::array);
       case '"': return only_if(text(), SpanKind::text);
       case 't': return only_if(word("true"), SpanKind::boolean);
       case 'f': return only_if(word("false"), SpanKind::boolean);
@@ -116,10 +120,28 @@ class Scanner {
       skip_space();
       if (!take(':')) return false;
       skip_space();
-      if (!value(wanted == 0 ? 0 : matching(wanted, depth, name), depth + 1)) return false;
+      const Mask below = wanted == 0 ? 0 : matching(wanted, depth, name);
+      if (members_ == nullptr ? !value(below, depth + 1) : !listed_value(name, depth + 1))
+        return false;
       skip_space();
     } while (take(','));
     return take('}');
+  }
+
+  bool listed_value(BytesView name, std::size_t depth) {
+    const std::size_t place = members_->size();
+    members_->push_back({depth, name.substr(1, name.size() - 2), {}});
+    const char* const begin = at_;
+    const SpanKind kind = read(0, depth);
+    (*members_)[place].value = {kind, {begin, static_cast<std::size_t>(at_ - begin)}};
+    return kind != SpanKind::missing;
+  }
+
+  bool unlisted_array(Mask wanted, std::size_t depth) {
+    std::vector<JsonMember>* const members = std::exchange(members_, nullptr);
+    const bool is_array = array(wanted, depth);
+    members_ = members;
+    return is_array;
   }
 
   bool array(Mask wanted, std::size_t depth) {
@@ -219,6 +241,7 @@ class Scanner {
   const char* end_;
   std::span<const JsonPath> paths_;
   std::span<JsonSpan> found_;
+  std::vector<JsonMember>* members_ = nullptr;
 };
 
 void append_utf8(Bytes& out, std::uint32_t code) {
@@ -284,6 +307,13 @@ JsonSpan::Kind kind_of_json(char first) {
 bool scan_json(BytesView text, std::span<const JsonPath> paths, std::span<JsonSpan> found) {
   NARU_CHECK(paths.size() == found.size() && paths.size() <= scan_paths_max);
   return Scanner{text, paths, found}.scan();
+}
+
+bool scan_members(BytesView text, std::vector<JsonMember>& members) {
+  members.clear();
+  Scanner scanner{text, {}, {}};
+  scanner.list_members(members);
+  return scanner.scan();
 }
 
 std::optional<std::size_t> find_json_fault(BytesView text) {
