@@ -188,7 +188,7 @@ void Replication::propose(std::vector<LaneProposal> proposals) {
 
 // Raft's timers and the reports run at each tick. While no group has work, the passes that plan
 // changes run less often.
-void Replication::tick() {
+bool Replication::tick() {
   constexpr std::uint64_t ticks_until_quiet = 20, ticks_per_quiet_pass = 5;
   ShardRoutes& routes = parts_->context.routes;
   routes.begin_turn();
@@ -207,7 +207,9 @@ void Replication::tick() {
   }
   receiver_.tick();
   controller_.tick();
-  leadership_.tick(has_majority(), plans);
+  const bool is_in_majority = has_majority();
+  leadership_.tick(is_in_majority, plans);
+  return plans || !is_in_majority;
 }
 
 void Replication::pump(bool starts_write) {

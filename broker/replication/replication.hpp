@@ -62,7 +62,8 @@ class Replication {
   }
   Controller& controller() { return controller_; }
 
-  void tick();
+  // Returns false if the node has a majority and is idle. status() then need not be read again.
+  bool tick();
   // Without `starts_write`, it must be called again soon.
   void pump(bool starts_write = true);
 

@@ -54,9 +54,9 @@ class FollowerProgress {
   void on_contact(Instant now) { heard_ = now; }
   // The follower knows that the log is committed up to its end, `last`. See Group::on_rest().
   void on_rest(Index last, Instant now, Instant until);
-  // Returns true if the follower needs no heartbeat.
-  bool rests(Index last, Instant now) const {
-    return has_whole_log(last) && rest_.at == last && now < rest_.until;
+  // Returns the time until which the follower needs no heartbeat.
+  Instant rests_until(Index last) const {
+    return has_whole_log(last) && rest_.at == last ? rest_.until : Instant{};
   }
   // The follower is being sent a snapshot at this index.
   void begin_snapshot(Index index) {

@@ -62,9 +62,19 @@ void Group::restart_timer(Instant now, Duration wait) {
 
 void Group::tick(Instant now) {
   if (leader_) return tick_leader(now);
-  if (now - timer_.since < timer_.wait + timer_.rank * settings_.rank_delay) return;
+  if (now < next_deadline()) return;
   following_.leader = 0;
   campaign(Role::pre_candidate, false, now);
+}
+
+Instant Group::next_deadline() const {
+  if (!leader_) return timer_.since + timer_.wait + timer_.rank * settings_.rank_delay;
+  Instant deadline = leader_->successor != 0 ? leader_->transfer_until : Instant::never();
+  for (const FollowerProgress& each : leader_->followers) {
+    deadline = std::min(
+        {deadline, each.heard() + settings_.election_timeout, each.rests_until(log_.last().index)});
+  }
+  return deadline;
 }
 
 void Group::suspect(Node node, Instant now) {
@@ -411,7 +421,7 @@ void Group::tick_leader(Instant now) {
   // A caller that ticks once per interval never skips a heartbeat, even after a late tick.
   leader_->heartbeat_at = now.next_beat(settings_.heartbeat);
   for (FollowerProgress& each : leader_->followers) {
-    if (!each.rests(log_.last().index, now)) each.request_heartbeat(commit_, now);
+    if (now >= each.rests_until(log_.last().index)) each.request_heartbeat(commit_, now);
   }
 }
 

@@ -66,8 +66,11 @@ class Group {
   // ---- inputs
 
   void receive(Node from, Message message, Instant now);
-  // Call at least once per heartbeat interval.
+  // Call at least once per heartbeat interval, except before next_deadline().
   void tick(Instant now);
+  // Returns a time before which tick() does nothing. Any input can make it earlier, but
+  // on_contact() and on_rest() not earlier than half an election timeout after that input.
+  Instant next_deadline() const;
   // The connection to the node has broken. If it is the leader, an election starts soon.
   void suspect(Node node, Instant now);
   // The node leads in that term, or follows this replica. It counts as a heartbeat or its response,

@@ -82,8 +82,8 @@ void NodeReplication::post(std::function<void()> work) {
 void NodeReplication::tick(DiskRoom room) {
   core_->set_shortage(is_unfit_ || !room.ledger ? 3 : !room.sessions ? 2 : !room.streams ? 1 : 0);
   frames_->send_queued();
-  core().tick();
-  follow_status();
+  if (core().tick() || !clients_.are_accepted) return follow_status();
+  clients_.majority_at = now();
 }
 
 void NodeReplication::close_frames(MemberNumber peer) {

@@ -1,6 +1,7 @@
 // broker/replication/log/replica_set.cpp
 #include "broker/replication/log/replica_set.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace naru::broker {
@@ -23,6 +24,7 @@ ReplicaSet::ReplicaSet(ReplicationHost& host, const ReplicationSettings& setting
 
 Replica& ReplicaSet::touch(GroupId id) {
   Replica& replica = replicas_[id];
+  idle_until_ = {};
   if (!std::exchange(replica.is_touched, true)) touched_.push_back(id);
   return replica;
 }
@@ -50,6 +52,7 @@ void ReplicaSet::on_rests(MemberNumber from, const peer::Rests& rests, Instant n
 }
 
 void ReplicaSet::suspect(MemberNumber peer) {
+  idle_until_ = {};
   for (Replica& replica : replicas_) replica.group.suspect(peer, host_.now());
 }
 
@@ -76,9 +79,8 @@ void ReplicaSet::step_down_if_blocked(Replica& replica, Instant now) const {
 
 // A node whose disk is stalled or full could send heartbeats for ever and commit nothing. It gives
 // up its lanes and does not campaign.
-void ReplicaSet::tick(bool compacts) {
-  const Instant now = host_.now();
-  const bool can_write = !is_stalled();
+void ReplicaSet::tick_groups(Instant now, bool can_write) {
+  idle_until_ = now + settings_.raft.election_timeout / 2;
   for (GroupId id = 0; id < cluster::group_count; ++id) {
     Replica& replica = replicas_[id];
     raft::Group& group = replica.group;
@@ -90,8 +92,15 @@ void ReplicaSet::tick(bool compacts) {
       // A lane with one voter has no other node to go to.
       group.log().configuration().voters.size() > 1 ? group.step_down(now) : group.tick(now);
     }
+    idle_until_ = std::min(idle_until_, replica.awaited != 0 ? now : group.next_deadline());
     if (replica.has_work() || group.role() != role) touch(id);
   }
+}
+
+void ReplicaSet::tick(bool compacts) {
+  const Instant now = host_.now();
+  const bool can_write = !is_stalled();
+  if (compacts || now >= idle_until_ || !can_write) tick_groups(now, can_write);
   ++ticks_;
   payloads_.tick();
   writer_.tick(compacts);

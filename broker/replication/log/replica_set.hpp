@@ -2,7 +2,7 @@
 //
 // ReplicaSet runs the Raft groups of a node: it gives them their messages and the time, sends their
 // output, and has it written. Only groups that had an input or have work are flushed, so an idle
-// lane costs a check of its timer and an item in each PeerReports message.
+// lane costs an occasional check of its deadline and an item in each PeerReports message.
 //
 // No IO. Used on the replication thread. Owned by Replication.
 #pragma once
@@ -38,7 +38,7 @@ class ReplicaSet {
                    Instant now);
   void on_rests(MemberNumber from, const peer::Rests& rests, Instant now);
   void suspect(MemberNumber peer);
-  // Without `compacts`, the logs are left as they are.
+  // Without `compacts`, the logs are left as they are, and idle groups are not visited.
   void tick(bool compacts = true);
   // Sends the groups' output. Returns the groups that were touched since the last call.
   std::vector<GroupId> flush();
@@ -54,6 +54,7 @@ class ReplicaSet {
   }
 
  private:
+  void tick_groups(Instant now, bool can_write);
   void step_down_if_blocked(Replica& replica, Instant now) const;
 
   ReplicationHost& host_;
@@ -63,6 +64,7 @@ class ReplicaSet {
   ReplicaWriter writer_;
   PayloadExchange payloads_;
   std::uint64_t ticks_ = 0;
+  Instant idle_until_;  // No group needs a tick before then.
   std::vector<GroupId> touched_;
   std::vector<raft::Outgoing> outgoing_;
 };

@@ -61,6 +61,8 @@ void PeerReports::send(MemberNumber to, bool may_rest) {
   const Instant now = host_.now();
   peer::Report report = own_;
   peer::Rests rests;
+  report.contacts.reserve(cluster::group_count);
+  rests.groups.reserve(cluster::group_count);
   for (GroupId id = 0; id < cluster::group_count && !own_.is_stalled; ++id) {
     const raft::Group& group = replicas_[id].group;
     if (group.leader() != to) {

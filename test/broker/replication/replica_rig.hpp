@@ -33,7 +33,7 @@ class ChunkMachine final : public StateMachine {
 
 class WritingHost final : public ReplicationHost {
  public:
-  Instant now() const override { return {}; }
+  Instant now() const override { return time; }
   StoreMillis store_now() const override { return 1; }
   WallMillis wall() const override { return 1; }
   void send_frame(MemberNumber, Bytes) override {}
@@ -57,6 +57,7 @@ class WritingHost final : public ReplicationHost {
   void use_directory(const cluster::Directory&) override {}
   void fail(const Error& error) override { FAIL(error.text); }
 
+  Instant time;
   std::size_t unanswered = 0;  // The units of the write in progress.
   std::size_t largest_block = 0;
 };

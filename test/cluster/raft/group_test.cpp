@@ -165,6 +165,35 @@ TEST_CASE("raft: a follower gets no heartbeats while it reports that it rests", 
   }
 }
 
+TEST_CASE("raft: a late tick does not make the leader skip the next heartbeat", "[raft]") {
+  ScriptedCluster cluster;
+  Group& leader = cluster.group(1);
+  const Instant beat = cluster.now().next_beat(Millis{100});
+  for (const Instant at : {beat + Millis{30}, beat + Millis{100}}) {
+    save_and_take(leader);
+    leader.tick(at);
+    CHECK(leader.has_messages());
+  }
+}
+
+TEST_CASE("raft: a leader has no deadline before its followers' rest ends", "[raft]") {
+  ScriptedCluster cluster;
+  cluster.run(Seconds{1});
+  Group& leader = cluster.group(1);
+  const Instant now = cluster.now();
+  for (const Node node : {Node{2}, Node{3}}) {
+    CHECK(leader.next_deadline() <= now);
+    leader.on_rest(node, leader.log().last(), now);
+  }
+  const Instant deadline = leader.next_deadline();
+  CHECK(deadline > now + Millis{500});
+  save_and_take(leader);
+  leader.tick(deadline - Millis{1});
+  CHECK_FALSE(leader.has_messages());
+  leader.tick(deadline.next_beat(Millis{100}));
+  CHECK(leader.has_messages());
+}
+
 TEST_CASE("raft: a heartbeat commits only entries that are known to match", "[raft]") {
   ScriptedCluster cluster;
   Group& group = cluster.group(1);
