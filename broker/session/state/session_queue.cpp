@@ -51,12 +51,11 @@ std::uint64_t SessionQueue::skip_to(std::uint64_t number) {
 void SessionQueue::apply(const storage::CursorRow& cursor) {
   const bool was_dirty = dirty_;
   sent_through_ = std::max(sent_through_, cursor.sent_through);
-  Backlog& open = backlog();
-  if (open.entries.size() == open.head && cursor.acked_through > acked_through_) {
+  if (backlog_->entries.size() == backlog_->head && cursor.acked_through > acked_through_) {
     acked_through_ = cursor.acked_through;  // On a replica or at a start, before the entries.
     last_ = std::max(last_, acked_through_);
     reserved_ = std::max(reserved_, last_);
-    open.next = acked_through_ + 1;
+    if (backlog_.is_allocated()) backlog().next = acked_through_ + 1;
   }
   while (acked_through_ < cursor.acked_through) drop(acked_through_ + 1);
   for (const std::uint64_t number : cursor.done) {
@@ -64,6 +63,7 @@ void SessionQueue::apply(const storage::CursorRow& cursor) {
   }
   for (const std::uint64_t number : cursor.released) {
     if (number <= acked_through_ || number > last_) continue;
+    Backlog& open = backlog();
     Entry& entry = at(number);
     if (entry.state == State::releasing) open.releasing.edit().push_back(number);
     if (entry.state != State::done) entry.state = State::released;
