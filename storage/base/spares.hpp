@@ -1,7 +1,7 @@
 // storage/base/spares.hpp
 //
-// Spares keeps emptied containers for reuse, where thousands are in flight at once and the
-// allocator's own cache is too small for that.
+// SparePool keeps used objects for reuse, where thousands are in flight at once and the allocator's
+// own cache is too small for that. Spares is such a pool for containers.
 //
 // No IO. Used on one thread. It holds at most as many as were in use at once, and shrinks when its
 // owner calls shrink().
@@ -13,30 +13,41 @@
 
 namespace naru {
 
-template <class Container, std::size_t capacity_max>
-class Spares {
+template <class T>
+class SparePool {
  public:
-  // Returns an empty container, which may have capacity.
-  Container take() {
+  // Returns a default T if the pool is empty.
+  T take() {
     if (spares_.empty()) return {};
-    Container spare = std::move(spares_.back());
+    T spare = std::move(spares_.back());
     spares_.pop_back();
     return spare;
   }
-  void give(Container used) {
-    if (used.capacity() == Container{}.capacity() || used.capacity() > capacity_max) return;
-    used.clear();
-    spares_.push_back(std::move(used));
-  }
+  void give(T used) { spares_.push_back(std::move(used)); }
   // Frees a sixteenth of them.
   void shrink() {
     spares_.resize(spares_.size() * 15 / 16);
     if (spares_.empty()) spares_.shrink_to_fit();
   }
-  std::size_t size() const { return spares_.size(); }
 
  private:
-  std::vector<Container> spares_;
+  std::vector<T> spares_;
+};
+
+template <class Container, std::size_t capacity_max>
+class Spares {
+ public:
+  // Returns an empty container, which may have capacity.
+  Container take() { return pool_.take(); }
+  void give(Container used) {
+    if (used.capacity() == Container{}.capacity() || used.capacity() > capacity_max) return;
+    used.clear();
+    pool_.give(std::move(used));
+  }
+  void shrink() { pool_.shrink(); }
+
+ private:
+  SparePool<Container> pool_;
 };
 
 }  // namespace naru

@@ -64,6 +64,12 @@ struct DeviceRowName {
   BytesView id;  // The device's. A zero byte and a name, as of a shadow, can follow.
 
   BytesView device() const { return id.substr(0, id.find('\0')); }
+  // Returns true for the two rows whose id can be a rule's key, which may contain a zero byte.
+  bool is_in_slot() const {
+    return kind == DeviceRowKind::presence || kind == DeviceRowKind::state;
+  }
+  // Returns the id under which the device table lists the row.
+  BytesView owner() const { return is_in_slot() ? id : device(); }
 };
 
 // An empty value deletes the row.

@@ -33,7 +33,7 @@ Bytes timeless_digest(const broker::LaneState& lane) {
   for (const auto& [name, stream] : lane.streams()) {
     if (stream.end() > 1) Encoder{parts["stream " + name]}(stream.first(), stream.end());
   }
-  broker::DeviceTable devices = lane.devices();
+  broker::DeviceTable devices = lane.devices().copy_rows();
   devices.apply_deferred();
   for (const auto& [id, device] : devices.devices()) {
     if (!device.state.empty()) parts["state " + id] = device.state;

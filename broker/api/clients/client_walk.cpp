@@ -46,7 +46,7 @@ void look_at_lanes(ShardCore& core, const ClientSearch& query, Look& look) {
     const auto id = static_cast<LaneId>(look.lane);
     if (!core.lanes().leads(id)) continue;
     const LaneState& lane = core.lanes().lane(id);
-    entries += lane.clients().size();
+    entries += lane.devices().devices().size();
     for (const auto& [client_id, client] : lane.clients()) {
       if (!client.session || client.session->group) continue;
       if (!is_in_page(query, look, client_id)) continue;

@@ -75,7 +75,7 @@ std::size_t count_lanes(ShardCore& core, std::size_t first, LaneTally& tally) {
     count_sessions(tally.sessions, lane);
     count_commands(tally, lane.ledger());
     count_streams(tally.streams, lane);
-    entries += lane.clients().size() + lane.ledger().open() + lane.ledger().ended();
+    entries += lane.devices().devices().size() + lane.ledger().open() + lane.ledger().ended();
   }
   return id;
 }

@@ -13,7 +13,7 @@ namespace naru::broker {
 namespace {
 
 bool knows_device(const LaneState& lane, BytesView device) {
-  return lane.devices().devices().contains(device) || lane.ledger().usage_of(device).bytes != 0 ||
+  return lane.devices().find_slot(device) != nullptr || lane.ledger().usage_of(device).bytes != 0 ||
          std::ranges::any_of(lane.streams(),
                              [&](const auto& each) { return each.second.knows(device); });
 }

@@ -147,20 +147,23 @@ bool LaneDeviceStates::log_report(const hop::StreamAppend& report, const Evidenc
   const WallMillis time = evidence.measured_at;
   if (!is_fit(evidence) || (time != 0 && time < year_2010)) return false;
   LaneState& lane = context_.led(report.lane);
-  const Bytes* const row = rows_.latest(lane, {DeviceRowKind::state, report.key});
+  DeviceSlot* const slot = lane.devices().find_slot(report.key);
+  if (slot == nullptr) return false;
+  const Bytes* const row = DeviceRows::latest(lane, *slot, {DeviceRowKind::state, report.key});
   if (row == nullptr || is_watched(report.key) || runs_.follows(report.key)) return false;
   DeviceState head;
   if (ByteReader in{*row}; !StateDiffer::read_head(in, head)) return false;
   head.reported.note_clock(context_.wall);
   const auto [at, order] = place_message(head, report, time);
-  if (order != StateSection::Order::wins_ties || !fitness_.is_all_fit(lane, report.key, at))
+  if (order != StateSection::Order::wins_ties || !fitness_.is_all_fit(lane, *slot, report.key, at))
     return false;
   const std::uint64_t version = head.version++;
   const WallMillis written_at = std::exchange(head.updated_at, context_.wall);
   const auto edits = differ_.diff(*row, head, report.message.message->view().payload, at,
                                   evidence.source == TimeSource::device_clock);
-  if (!edits || (differ_.has_coordinates() &&
-                 rows_.latest(lane, {DeviceRowKind::fix_doubt, report.key}) != nullptr))
+  if (!edits ||
+      (differ_.has_coordinates() &&
+       DeviceRows::latest(lane, *slot, {DeviceRowKind::fix_doubt, report.key}) != nullptr))
     return false;
   std::optional<SampleNote> sample;
   if (alerts_.is_enabled()) {
@@ -168,7 +171,7 @@ bool LaneDeviceStates::log_report(const hop::StreamAppend& report, const Evidenc
     sample->compare(differ_.replaced(), context_.wall - std::min(context_.wall, written_at));
     if (!alerts_.is_ordinary(lane, report.key, *sample, differ_.replaced())) return false;
   }
-  rows_.change_state(lane, *row, {report.key, version, *edits}, unit);
+  rows_.change_state(lane, *slot, {report.key, version, *edits}, unit);
   if (sample) alerts_.on_logged_report(lane, report.key, *sample, unit);
   return true;
 }

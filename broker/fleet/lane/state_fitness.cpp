@@ -11,22 +11,24 @@ constexpr std::size_t clocks_logged_max = 100;
 
 }  // namespace
 
-const Bytes* StateFitness::find_row(const LaneState& lane, BytesView device) const {
-  const Bytes* const row = rows_.latest(lane, {DeviceRowKind::unfit_values, device});
+const Bytes* StateFitness::or_unstored(const Bytes* row, BytesView device) const {
   if (row != nullptr || unstored_.empty()) return row;
   const auto found = unstored_.find(device);
   return found == unstored_.end() ? nullptr : &found->second;
 }
 
-bool StateFitness::is_all_fit(const LaneState& lane, BytesView device, WallMillis at) const {
-  const Bytes* const row = find_row(lane, device);
+bool StateFitness::is_all_fit(const LaneState& lane, const DeviceSlot& slot, BytesView device,
+                              WallMillis at) const {
+  const Bytes* const row =
+      or_unstored(DeviceRows::latest(lane, slot, {DeviceRowKind::unfit_values, device}), device);
   UnfitValues values;
   return row == nullptr ||
          (storage::decode_row(*row, values) && values.paths.empty() && at >= values.before);
 }
 
 void StateFitness::load(const LaneState& lane, BytesView device, StateSection& reported) const {
-  const Bytes* const row = find_row(lane, device);
+  const Bytes* const row =
+      or_unstored(rows_.latest(lane, {DeviceRowKind::unfit_values, device}), device);
   UnfitValues values;
   if (row == nullptr || storage::decode_row(*row, values)) reported.set_unfit(values);
 }

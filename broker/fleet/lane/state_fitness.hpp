@@ -23,7 +23,8 @@ class StateFitness {
   // earlier format, is fit.
   void load(const LaneState& lane, BytesView device, StateSection& reported) const;
   // Returns true if the device has no unfit value, and one of this time would be fit too.
-  bool is_all_fit(const LaneState& lane, BytesView device, WallMillis at) const;
+  bool is_all_fit(const LaneState& lane, const DeviceSlot& slot, BytesView device,
+                  WallMillis at) const;
   // Adds a record to the unit if the marks have changed.
   void store(LaneState& lane, BytesView device, const StateSection& reported, UnitDraft& unit);
 
@@ -36,7 +37,7 @@ class StateFitness {
   std::vector<Bytes> take_clocks_ahead() { return std::exchange(unlogged_, {}); }
 
  private:
-  const Bytes* find_row(const LaneState& lane, BytesView device) const;
+  const Bytes* or_unstored(const Bytes* row, BytesView device) const;
 
   LaneContext& context_;
   DeviceRows& rows_;

@@ -60,7 +60,7 @@ class LaneReplica final : public StateMachine {
   bool prepare_chunk(BytesView chunk, const storage::TimeShift& shift) override;
   void write(std::vector<storage::CommitUnit>& units) const override;
   void apply(std::span<const storage::CommitOutcome> outcomes) override;
-  std::size_t sessions() const override { return state_->clients().size(); }
+  std::size_t sessions() const override { return state_->client_count(); }
   std::shared_ptr<SnapshotSource> open_snapshot() override;
   void load_snapshot(std::function<void(bool)> done) override;
 

@@ -2,72 +2,59 @@
 #include "broker/session/leader/device_rows.hpp"
 
 namespace naru::broker {
-namespace {
-
-// A rule's key can have a zero byte, and its state must not be taken for another device's.
-BytesView owner_of(DeviceRowName name) {
-  return name.kind == DeviceRowKind::state ? name.id : name.device();
-}
-
-}  // namespace
-
-const DeviceRows::Slot* DeviceRows::find_slot(LaneId lane, BytesView device) const {
-  const TextMap<Slot>& slots = pending_[lane];
-  const auto found = slots.empty() ? slots.end() : slots.find(device);
-  return found == slots.end() ? nullptr : &found->second;
-}
 
 const Bytes* DeviceRows::latest(const LaneState& lane, DeviceRowName name) const {
-  const Slot* const slot = find_slot(lane.lane(), owner_of(name));
-  const Pending* pending = nullptr;
-  if (slot != nullptr && name.kind == DeviceRowKind::state) {
-    if (slot->state.writes != 0) pending = &slot->state;
-  } else if (slot != nullptr) {
-    const auto found = slot->others.find(Key{name.kind, name.id});
-    if (found != slot->others.end()) pending = &found->second;
-  }
-  if (pending == nullptr) return lane.devices().find(name);
-  return pending->value.empty() ? nullptr : &pending->value;
+  const DeviceSlot* const slot = lane.devices().find_slot(name.owner());
+  return slot == nullptr ? nullptr : latest(lane, *slot, name);
 }
 
-DeviceRows::Pending& DeviceRows::begin_write(LaneId lane, DeviceRowName name) {
-  Slot& slot = pending_[lane][Bytes{owner_of(name)}];
-  Pending& pending =
-      name.kind == DeviceRowKind::state ? slot.state : slot.others[{name.kind, Bytes{name.id}}];
-  ++pending.writes;
-  return pending;
+const Bytes* DeviceRows::latest(const LaneState& lane, const DeviceSlot& slot, DeviceRowName name) {
+  const PendingRows::Row* const row = slot.pending ? slot.pending->find(name) : nullptr;
+  if (row == nullptr) return lane.devices().find(slot, name);
+  return row->value.empty() ? nullptr : &row->value;
+}
+
+PendingRows::Row& DeviceRows::begin_write(DeviceSlot& slot, DeviceRowName name) {
+  if (!slot.pending) slot.pending = spares_.take();
+  if (!slot.pending) slot.pending = std::make_unique<PendingRows>();
+  PendingRows::Row& row = name.kind == DeviceRowKind::state
+                              ? slot.pending->state
+                              : slot.pending->others[{name.kind, Bytes{name.id}}];
+  ++row.writes;
+  return row;
+}
+
+void DeviceRows::recount(const LaneState& lane, const DeviceSlot& slot, DeviceRowName name,
+                         PendingRows::Row& row) {
+  const int committed = lane.devices().find(slot, name) != nullptr ? 1 : 0;
+  const int added = row.writes == 0 ? 0 : (row.value.empty() ? 0 : 1) - committed;
+  if (added != row.added) added_[lane.lane()][name.kind] += added - std::exchange(row.added, added);
 }
 
 void DeviceRows::put(LaneState& lane, DeviceRowName name, Bytes value, UnitDraft& unit) {
-  begin_write(lane.lane(), name).value = value;
+  DeviceSlot& slot = lane.devices().find_or_add(name.owner());
+  PendingRows::Row& row = begin_write(slot, name);
+  row.value = value;
+  recount(lane, slot, name, row);
   if (name.kind == DeviceRowKind::state && value.empty())
     changes_.void_changes(lane, name.id, unit);
   unit.add(lane, storage::device_row_body(name, std::move(value)));
 }
 
-void DeviceRows::change_state(LaneState& lane, BytesView row, const storage::StateChange& change,
+void DeviceRows::change_state(LaneState& lane, DeviceSlot& slot, const storage::StateChange& change,
                               UnitDraft& unit) {
-  Bytes changed = spare_states_.take();
-  const storage::StateChange::Outcome outcome = change.apply(row, changed);
+  const DeviceRowName name{DeviceRowKind::state, change.device};
+  const Bytes* const state = latest(lane, slot, name);
+  NARU_CHECK(state != nullptr);
+  const storage::StateChange::Outcome outcome = change.apply(*state, changed_);
   NARU_CHECK(outcome == storage::StateChange::Outcome::applied);
-  begin_write(lane.lane(), {DeviceRowKind::state, change.device}).value.swap(changed);
-  spare_states_.give(std::move(changed));
+  begin_write(slot, name).value.swap(changed_);
   changes_.add(lane, change, unit);
 }
 
 std::size_t DeviceRows::count(const LaneState& lane, DeviceRowKind kind) const {
-  std::size_t rows = lane.devices().count(kind);
-  const auto add = [&](BytesView id, const Pending& pending) {
-    if (!pending.value.empty()) ++rows;
-    if (lane.devices().find({kind, id}) != nullptr) --rows;
-  };
-  for (const auto& [device, slot] : pending_[lane.lane()]) {
-    if (kind == DeviceRowKind::state && slot.state.writes != 0) add(device, slot.state);
-    for (const auto& [name, pending] : slot.others) {
-      if (name.first == kind) add(name.second, pending);
-    }
-  }
-  return rows;
+  const auto committed = static_cast<std::ptrdiff_t>(lane.devices().count(kind));
+  return static_cast<std::size_t>(committed + added_[lane.lane()][kind]);
 }
 
 std::set<std::pair<DeviceRowKind, Bytes>> DeviceRows::names_of(const LaneState& lane,
@@ -77,40 +64,39 @@ std::set<std::pair<DeviceRowKind, Bytes>> DeviceRows::names_of(const LaneState& 
     if (name.device() == device && latest(lane, name) != nullptr) names.emplace(name.kind, name.id);
   };
   lane.devices().each_row([&](DeviceRowName name, const Bytes& /*value*/) { add(name); });
-  const Slot* const slot = find_slot(lane.lane(), device);
-  if (slot == nullptr) return names;
+  const DeviceSlot* const slot = lane.devices().find_slot(device);
+  if (slot == nullptr || !slot->pending) return names;
   add({DeviceRowKind::state, device});
-  for (const auto& [name, pending] : slot->others) add({name.first, name.second});
+  for (const auto& [name, row] : slot->pending->others) add({name.first, name.second});
   return names;
 }
 
 std::size_t DeviceRows::pending_documents(LaneId lane, BytesView device) const {
-  const Slot* const slot = find_slot(lane, device);
-  if (slot == nullptr) return 0;
-  std::size_t writes = slot->state.writes;
-  for (const auto& [name, pending] : slot->others) {
-    if (name.first == DeviceRowKind::shadow) writes += pending.writes;
+  const LaneState* const led = context_.lanes[lane].get();
+  const DeviceSlot* const slot = led != nullptr ? led->devices().find_slot(device) : nullptr;
+  if (slot == nullptr || !slot->pending) return 0;
+  std::size_t writes = slot->pending->state.writes;
+  for (const auto& [name, row] : slot->pending->others) {
+    if (name.first == DeviceRowKind::shadow) writes += row.writes;
   }
   return writes;
 }
 
-const Bytes* DeviceRows::result_of(LaneId lane, const storage::StatesChanged& record) const {
-  const storage::StateChange change = storage::StateChange::first_of(record.changes);
-  const Slot* const slot = change.version == 0 ? nullptr : find_slot(lane, change.device);
-  return slot != nullptr && slot->state.writes == 1 ? &slot->state.value : nullptr;
-}
-
-void DeviceRows::settle(LaneId lane, DeviceRowName name) {
-  TextMap<Slot>& slots = pending_[lane];
-  const auto found = slots.find(owner_of(name));
-  if (found == slots.end()) return;
-  auto& [state, others] = found->second;
-  if (name.kind == DeviceRowKind::state && state.writes != 0) {
-    if (--state.writes == 0) spare_states_.give(std::exchange(state.value, {}));
-  } else if (const auto row = others.find(Key{name.kind, name.id}); row != others.end()) {
-    if (--row->second.writes == 0) others.erase(row);
-  }
-  if (state.writes == 0 && others.empty()) slots.erase(found);
+void DeviceRows::settle(LaneState& lane, DeviceRowName name) {
+  constexpr std::size_t spare_state_bytes_max = 4'096;
+  DeviceSlot* const slot = lane.devices().find_slot(name.owner());
+  PendingRows::Row* const row =
+      slot != nullptr && slot->pending ? slot->pending->find(name) : nullptr;
+  if (row == nullptr) return;
+  PendingRows& pending = *slot->pending;
+  --row->writes;
+  recount(lane, *slot, name, *row);
+  if (row->writes == 0 && row != &pending.state)
+    pending.others.erase(pending.others.find(PendingRows::Key{name.kind, name.id}));
+  if (!pending.empty()) return;
+  if (pending.state.value.capacity() > spare_state_bytes_max) Bytes{}.swap(pending.state.value);
+  spares_.give(std::move(slot->pending));
+  lane.devices().erase_if_empty(name.owner(), *slot);
 }
 
 }  // namespace naru::broker

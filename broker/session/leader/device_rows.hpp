@@ -1,7 +1,7 @@
 // broker/session/leader/device_rows.hpp
 //
 // DeviceRows writes the rows of the lanes' device tables. A leader decides on latest(), which
-// includes the writes that are not committed yet. A device has one slot for those.
+// includes the writes that are not committed yet. Those are in the device's slot.
 //
 // No IO. Used on one shard. Owned by LaneParts. Its callers bound the number of rows.
 #pragma once
@@ -17,14 +17,16 @@ namespace naru::broker {
 
 class DeviceRows {
  public:
-  explicit DeviceRows(LaneContext& context) : pending_(context.leading), changes_(context, *this) {}
+  explicit DeviceRows(LaneContext& context)
+      : context_(context), added_(context.leading), changes_(context, *this) {}
 
-  // Returns null if there is no such row. A later write invalidates the pointer.
+  // Each returns null if there is no such row. A later write invalidates the pointer.
   const Bytes* latest(const LaneState& lane, DeviceRowName name) const;
+  static const Bytes* latest(const LaneState& lane, const DeviceSlot& slot, DeviceRowName name);
   // An empty value deletes the row.
   void put(LaneState& lane, DeviceRowName name, Bytes value, UnitDraft& unit);
-  // Writes a state as a change to `row`, which is its latest(). It needs Feature::logged_reports.
-  void change_state(LaneState& lane, BytesView row, const storage::StateChange& change,
+  // Writes a state as a change to its latest(). It needs Feature::logged_reports.
+  void change_state(LaneState& lane, DeviceSlot& slot, const storage::StateChange& change,
                     UnitDraft& unit);
   StateChangeLog& changes() { return changes_; }
   // Returns the number of rows that latest() finds.
@@ -33,33 +35,19 @@ class DeviceRows {
   std::set<std::pair<DeviceRowKind, Bytes>> names_of(const LaneState& lane, BytesView device) const;
   // Returns the number of writes of the device's state and shadows that are not settled.
   std::size_t pending_documents(LaneId lane, BytesView device) const;
-  // Returns the state after this committed change, or null if later writes have replaced it.
-  const Bytes* result_of(LaneId lane, const storage::StatesChanged& record) const;
   // Call when the row's record was applied, or has failed.
-  void settle(LaneId lane, DeviceRowName name);
-  void shrink_spares() { spare_states_.shrink(); }
+  void settle(LaneState& lane, DeviceRowName name);
+  void shrink_spares() { spares_.shrink(); }
 
  private:
-  struct Pending {
-    std::size_t writes = 0;
-    Bytes value;
-  };
-  using Key = std::pair<DeviceRowKind, BytesView>;
-  struct KeyOrder {
-    using is_transparent = void;
-    bool operator()(const Key& a, const Key& b) const { return a < b; }
-  };
+  PendingRows::Row& begin_write(DeviceSlot& slot, DeviceRowName name);
+  void recount(const LaneState& lane, const DeviceSlot& slot, DeviceRowName name,
+               PendingRows::Row& row);
 
-  struct Slot {
-    Pending state;  // Unused while it has no writes.
-    std::map<std::pair<DeviceRowKind, Bytes>, Pending, KeyOrder> others;
-  };
-
-  const Slot* find_slot(LaneId lane, BytesView device) const;
-  Pending& begin_write(LaneId lane, DeviceRowName name);
-
-  LaneLocal<TextMap<Slot>> pending_;  // By device.
-  Spares<Bytes, 4'096> spare_states_;
+  const LaneContext& context_;
+  LaneLocal<std::map<DeviceRowKind, std::ptrdiff_t>> added_;  // Sums of PendingRows::Row::added.
+  SparePool<std::unique_ptr<PendingRows>> spares_;
+  Bytes changed_;  // Reused for the result of each change.
   StateChangeLog changes_;
 };
 

@@ -248,7 +248,7 @@ void LaneHandover::begin(LaneState& lane, LiveSink& live, bool sent) {
       lane.streams(), [](const auto& stream) { return stream.second.end() > 1; });
   if (context_.settings.cluster.inherited.test(lane.lane()) && !has_offsets)
     skip_lost_offsets(lane);
-  for (auto& [client_id, client] : lane.clients()) {
+  for (const auto& [client_id, client] : lane.clients()) {
     parts_.clients.restart(lane, client_id, client, sent);
     if (client.session) parts_.groups.restart(lane, *client.session);
   }

@@ -95,14 +95,7 @@ void LaneShard::on_replicated(const std::vector<LaneCommit>& commits, LiveSink& 
 void LaneShard::apply(PendingUnit& pending, LiveSink& live) {
   for (PendingRecord& each : pending.records) {
     LaneState& lane = context_.led(each.record.head.lane);
-    const auto* const change = std::get_if<StatesChanged>(&each.record.body);
-    const Bytes* const result =
-        change != nullptr ? parts_->rows.result_of(lane.lane(), *change) : nullptr;
-    if (result != nullptr) {
-      lane.apply_change(each.record, *result);
-    } else {
-      lane.apply(each.record, each.journal_number, each.message, effects_);
-    }
+    lane.apply(each.record, each.journal_number, each.message, effects_);
     if (on_applied) on_applied(each.record);
     follow(lane, each.record, live);
     take_effects(lane);
@@ -188,7 +181,7 @@ void LaneShard::fail(const PendingRecord& each) {
 }
 
 void LaneShard::settle_row(LaneState& lane, DeviceRowName name, bool has_failed) {
-  parts_->rows.settle(lane.lane(), name);
+  parts_->rows.settle(lane, name);
   if (name.kind == DeviceRowKind::hold && !has_failed)
     parts_->commands.on_hold_erased(lane, name.id);
   context_.notify(&DeviceEvents::on_row_settled, lane, name, has_failed);

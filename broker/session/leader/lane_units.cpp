@@ -139,6 +139,10 @@ std::optional<PendingUnit> LaneUnits::take_replicated() {
 }
 
 void LaneUnits::recycle(PendingUnit& finished) {
+  for (PendingRecord& each : finished.records) {
+    if (auto* const logged = std::get_if<StatesChanged>(&each.record.body))
+      spare_changes_.give(std::move(logged->changes));
+  }
   spare_records_.give(std::move(finished.records));
   spare_replies_.give(std::move(finished.replies));
 }
@@ -146,6 +150,7 @@ void LaneUnits::recycle(PendingUnit& finished) {
 void LaneUnits::shrink_spares() {
   spare_records_.shrink();
   spare_replies_.shrink();
+  spare_changes_.shrink();
   replicated_.shrink_spares();
 }
 

@@ -50,6 +50,7 @@ class LaneUnits {
   void recycle(PendingUnit& finished);
   std::vector<PendingRecord> take_spare_records() { return spare_records_.take(); }
   std::vector<PendingReply> take_spare_replies() { return spare_replies_.take(); }
+  Bytes take_spare_changes() { return spare_changes_.take(); }  // For a StatesChanged.
   void shrink_spares();
   // Without a commit: everything of it has long been done, or there is nothing to do.
   void accept(const ReplyTo& reply);
@@ -99,6 +100,7 @@ class LaneUnits {
   TelemetryBeat beat_{settings_};
   Spares<std::vector<PendingRecord>, 4> spare_records_;
   Spares<std::vector<PendingReply>, 1> spare_replies_;
+  Spares<Bytes, 1'024> spare_changes_;
   bool failing_ = false;
 };
 

@@ -57,9 +57,10 @@ void ReplicatedUnits::on_committed(const LaneCommit& commit) {
 }
 
 void ReplicatedUnits::add(PendingUnit unit) {
-  if (spares_.empty()) spares_.emplace_back();
-  const auto added = spares_.begin();
-  units_.splice(units_.end(), spares_, added);
+  std::list<PendingUnit> node = spare_nodes_.take();
+  if (node.empty()) node.emplace_back();
+  const auto added = node.begin();
+  units_.splice(units_.end(), node);
   *added = std::move(unit);
   for (const PendingRecord& each : added->records)
     lanes_[each.record.head.lane].units.push_back(added);
@@ -109,7 +110,9 @@ PendingUnit ReplicatedUnits::take(Unit unit) {
     lane.units.pop_front();
     if (!lane.journal_numbers.empty()) changed_.push_back(each.record.head.lane);
   }
-  spares_.splice(spares_.begin(), units_, unit);
+  std::list<PendingUnit> node;
+  node.splice(node.end(), units_, unit);
+  spare_nodes_.give(std::move(node));
   return taken;
 }
 

@@ -20,6 +20,7 @@
 #include "broker/session/leader/pending_unit.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/fifo.hpp"
+#include "storage/base/spares.hpp"
 
 namespace naru::broker {
 
@@ -38,7 +39,7 @@ class ReplicatedUnits {
   // Returns a unit whose records are all committed or abandoned. The abandoned ones are left out.
   std::optional<PendingUnit> take_finished();
 
-  void shrink_spares() { spares_.resize(spares_.size() * 15 / 16); }
+  void shrink_spares() { spare_nodes_.shrink(); }
 
   std::list<PendingUnit>& units() { return units_; }
   bool empty() const { return units_.empty(); }
@@ -58,8 +59,8 @@ class ReplicatedUnits {
   std::vector<LaneProposal> proposals_;
   std::weak_ptr<const storage::Message> last_detached_;
   std::list<PendingUnit> units_;
-  std::list<PendingUnit> spares_;  // The nodes of finished units, for reuse.
-  std::vector<LaneId> changed_;    // Their oldest unit may have finished.
+  SparePool<std::list<PendingUnit>> spare_nodes_;  // Each has the node of one finished unit.
+  std::vector<LaneId> changed_;                    // Their oldest unit may have finished.
   std::array<Lane, cluster::lane_count> lanes_;
 };
 

@@ -16,7 +16,7 @@ class DeviceRows;
 class StateChangeLog {
  public:
   StateChangeLog(LaneContext& context, const DeviceRows& rows)
-      : settings_(context.settings), rows_(rows), lanes_(context.leading) {}
+      : settings_(context.settings), units_(context.units), rows_(rows), lanes_(context.leading) {}
 
   // REQUIRES: DeviceRows::latest() has the change.
   void add(LaneState& lane, const storage::StateChange& change, UnitDraft& unit);
@@ -43,6 +43,7 @@ class StateChangeLog {
   void compact_step(LaneState& lane, Compaction& compaction, UnitDraft& unit) const;
 
   const ShardSettings& settings_;
+  LaneUnits& units_;
   const DeviceRows& rows_;
   LaneLocal<Lane> lanes_;
 };

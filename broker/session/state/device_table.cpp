@@ -6,62 +6,125 @@ namespace naru::broker {
 
 namespace {
 
+// Returns the capacity that a string of this size has for free: malloc rounds up to 16 bytes, of
+// which 8 are its header and one ends the string.
+std::size_t rounded_capacity(std::size_t size) { return (size + 9 + 15) / 16 * 16 - 9; }
+
 void replace_counted(Bytes& row, BytesView value, std::size_t& count) {
   if (row.empty()) ++count;
   if (value.empty()) --count;
   // Assigning would double the capacity of a row that grows, and keep that of one that shrinks.
   if (value.size() > row.capacity() || value.size() < row.capacity() / 2) {
-    Bytes{value}.swap(row);
-  } else {
-    row = value;
+    Bytes{}.swap(row);
+    if (value.size() > row.capacity()) row.reserve(rounded_capacity(value.size()));
   }
+  row = value;
 }
 
 }  // namespace
 
+DeviceTable DeviceTable::copy_rows() const {
+  DeviceTable copy;
+  copy.index_.reserve(devices_.size());
+  for (const auto& [id, slot] : devices_) {
+    if (!slot.has_rows()) continue;
+    copy.index_.insert(copy.devices_.emplace_hint(
+        copy.devices_.end(), id,
+        DeviceSlot{slot.presence, slot.state, {}, {}, slot.other_rows, slot.has_changes}));
+  }
+  copy.presence_rows_ = presence_rows_;
+  copy.state_rows_ = state_rows_;
+  copy.others_ = others_;
+  copy.log_ = log_;
+  copy.deferred_ = deferred_;
+  copy.deferred_bytes_ = deferred_bytes_;
+  return copy;
+}
+
+DeviceSlot* DeviceTable::find_slot(BytesView id) {
+  const auto found = index_.find(id);
+  return found == index_.end() ? nullptr : &(*found)->second;
+}
+
+const DeviceSlot* DeviceTable::find_slot(BytesView id) const {
+  const auto found = index_.find(id);
+  return found == index_.end() ? nullptr : &(*found)->second;
+}
+
+DeviceSlot& DeviceTable::find_or_add(BytesView id) {
+  if (DeviceSlot* const slot = find_slot(id)) return *slot;
+  const auto added = devices_.emplace(id, DeviceSlot{}).first;
+  index_.insert(added);
+  return added->second;
+}
+
+void DeviceTable::erase_if_empty(BytesView id, const DeviceSlot& slot) {
+  if (!slot.empty()) return;
+  const auto found = index_.find(id);
+  const auto entry = *found;
+  index_.erase(found);
+  devices_.erase(entry);
+}
+
 const Bytes* DeviceTable::find(DeviceRowName name) const {
-  if (name.kind == DeviceRowKind::presence || name.kind == DeviceRowKind::state) {
-    const auto found = devices_.find(name.id);
-    if (found == devices_.end()) return nullptr;
-    const Bytes& row =
-        name.kind == DeviceRowKind::state ? found->second.state : found->second.presence;
+  const DeviceSlot* const slot = find_slot(name.owner());
+  return slot == nullptr ? nullptr : find(*slot, name);
+}
+
+const Bytes* DeviceTable::find(const DeviceSlot& slot, DeviceRowName name) const {
+  if (name.is_in_slot()) {
+    const Bytes& row = name.kind == DeviceRowKind::state ? slot.state : slot.presence;
     return row.empty() ? nullptr : &row;
   }
-  const auto rows = others_.find(name.kind);
-  if (rows == others_.end()) return nullptr;
-  const auto found = rows->second.find(name.id);
-  return found == rows->second.end() ? nullptr : &found->second;
+  if (slot.other_rows == 0) return nullptr;
+  const Rows& rows = rows_of(name.kind);
+  const auto found = rows.find(name.id);
+  return found == rows.end() ? nullptr : &found->second;
 }
 
 void DeviceTable::put(DeviceRowName name, BytesView value) {
-  const bool is_own = name.kind == DeviceRowKind::presence || name.kind == DeviceRowKind::state;
-  const auto entry = find_or_add(is_own ? name.id : name.device());
-  Device& device = entry->second;
+  DeviceSlot& slot = find_or_add(name.owner());
   if (name.kind == DeviceRowKind::presence) {
-    replace_counted(device.presence, value, presence_rows_);
+    replace_counted(slot.presence, value, presence_rows_);
   } else if (name.kind == DeviceRowKind::state) {
-    set_state(device, value, false);
+    set_state(slot, value, false);
   } else if (value.empty()) {
-    if (others_[name.kind].erase(Bytes{name.id}) != 0) --device.other_rows;
+    if (others_[name.kind].erase(Bytes{name.id}) != 0) --slot.other_rows;
   } else if (others_[name.kind].insert_or_assign(Bytes{name.id}, Bytes{value}).second) {
-    ++device.other_rows;
+    ++slot.other_rows;
   }
-  erase_if_empty(entry);
+  erase_if_empty(name.owner(), slot);
 }
 
-void DeviceTable::set_state(Device& device, BytesView value, bool has_changes) {
-  if (std::exchange(device.has_changes, has_changes)) log_.state_bytes -= device.state.size();
+Client& DeviceTable::find_or_add_client(BytesView id) {
+  std::unique_ptr<Client>& client = find_or_add(id).client;
+  if (client) return *client;
+  ++client_count_;
+  client = std::make_unique<Client>();
+  return *client;
+}
+
+void DeviceTable::erase_client(BytesView id) {
+  DeviceSlot* const slot = find_slot(id);
+  if (slot == nullptr || !slot->client) return;
+  --client_count_;
+  slot->client.reset();
+  erase_if_empty(id, *slot);
+}
+
+void DeviceTable::set_state(DeviceSlot& slot, BytesView value, bool has_changes) {
+  if (std::exchange(slot.has_changes, has_changes)) log_.state_bytes -= slot.state.size();
   if (has_changes) log_.state_bytes += value.size();
-  replace_counted(device.state, value, state_rows_);
+  replace_counted(slot.state, value, state_rows_);
 }
 
 bool DeviceTable::apply(const storage::StateChange& change) {
   using Outcome = storage::StateChange::Outcome;
-  const auto found = devices_.find(change.device);
-  if (found == devices_.end()) return false;
+  DeviceSlot* const slot = find_slot(change.device);
+  if (slot == nullptr) return false;
   Bytes changed;
-  const Outcome outcome = change.apply(found->second.state, changed);
-  if (outcome == Outcome::applied) set_state(found->second, changed, true);
+  const Outcome outcome = change.apply(slot->state, changed);
+  if (outcome == Outcome::applied) set_state(*slot, changed, true);
   return outcome != Outcome::invalid;
 }
 
@@ -106,28 +169,16 @@ bool DeviceTable::apply(std::span<const storage::StatesChanged> records) {
   return apply_all(records);
 }
 
-void DeviceTable::apply(const storage::StatesChanged& record, BytesView result) {
+// A leader's record has one change, and the slot has its result unless a later write has replaced
+// that. The result is copied, since its buffer is much larger than the state.
+bool DeviceTable::apply(const storage::StatesChanged& record) {
   note_logged(record);
-  const auto found = devices_.find(storage::StateChange::first_of(record.changes).device);
-  NARU_CHECK(found != devices_.end() && !result.empty());
-  set_state(found->second, result, true);
-}
-
-void DeviceTable::set_client(BytesView id, bool has_client) {
-  const auto entry = find_or_add(id);
-  entry->second.has_client = has_client;
-  erase_if_empty(entry);
-}
-
-DeviceTable::Devices::iterator DeviceTable::find_or_add(BytesView id) {
-  const auto next = devices_.lower_bound(id);
-  if (next != devices_.end() && next->first == id) return next;
-  return devices_.emplace_hint(next, id, Device{});
-}
-
-void DeviceTable::erase_if_empty(Devices::iterator device) {
-  const auto& [presence, state, other_rows, has_client, has_changes] = device->second;
-  if (presence.empty() && state.empty() && other_rows == 0 && !has_client) devices_.erase(device);
+  const storage::StateChange change = storage::StateChange::first_of(record.changes);
+  DeviceSlot* const slot = change.version == 0 ? nullptr : find_slot(change.device);
+  if (slot == nullptr || !slot->pending || slot->pending->state.writes != 1)
+    return apply_all(std::span{&record, 1});
+  set_state(*slot, slot->pending->state.value, true);
+  return true;
 }
 
 const DeviceTable::Rows& DeviceTable::rows_of(DeviceRowKind kind) const {

@@ -54,9 +54,7 @@ struct LaneState::Applier {
   std::uint64_t id() const { return cluster::LanePosition{head.term, head.index}.packed(); }
 
   void operator()(const SessionPut& body) const {
-    const auto [entry, is_new] = lane.clients_.try_emplace(body.client_id);
-    if (is_new) lane.devices_.set_client(body.client_id, true);
-    Client& client = entry->second;
+    Client& client = lane.devices_.find_or_add_client(body.client_id);
     if (body.replaced != 0) lane.end_session(client, effects);
     client.row = body.row;
     if (body.row.number == 0 || client.session) return;
@@ -67,11 +65,8 @@ struct LaneState::Applier {
     lane.sessions_[body.row.number] = client.session.get();
   }
   void operator()(const SessionErased& body) const {
-    const auto found = lane.clients_.find(body.client_id);
-    if (found == lane.clients_.end()) return;
-    lane.end_session(found->second, effects);
-    lane.clients_.erase(found);
-    lane.devices_.set_client(body.client_id, false);
+    if (Client* const client = lane.find_client(body.client_id)) lane.end_session(*client, effects);
+    lane.devices_.erase_client(body.client_id);
   }
   void operator()(const FiltersPut& body) const {
     Session* const session = lane.find_session(body.session);
@@ -158,7 +153,7 @@ struct LaneState::Applier {
   }
   void operator()(const DevicePut& body) const { lane.load_device_row(body); }
   void operator()(const StatesChanged& body) const {
-    const bool fits = lane.devices_.apply(std::span{&body, 1});
+    const bool fits = lane.devices_.apply(body);
     NARU_CHECK(fits);
   }
   void operator()(const StatesCompacted& body) const { lane.devices_.apply(body); }
@@ -178,11 +173,6 @@ void LaneState::apply(const Record& record, std::uint64_t journal_number, const 
                       Effects& effects) {
   if (!log_.advance({record.head.term, record.head.index})) return;
   std::visit(Applier{*this, record.head, journal_number, message, effects}, record.body);
-}
-
-void LaneState::apply_change(const Record& record, BytesView result) {
-  if (log_.advance({record.head.term, record.head.index}))
-    devices_.apply(std::get<StatesChanged>(record.body), result);
 }
 
 void LaneState::end_session(Client& client, Effects& effects) {
@@ -212,8 +202,8 @@ void LaneState::end_session(Client& client, Effects& effects) {
 }
 
 Client* LaneState::find_client(BytesView client_id) {
-  const auto found = clients_.find(client_id);
-  return found == clients_.end() ? nullptr : &found->second;
+  const DeviceSlot* const slot = devices_.find_slot(client_id);
+  return slot == nullptr ? nullptr : slot->client.get();
 }
 
 Session* LaneState::find_session(SessionNumber number) {
@@ -283,9 +273,9 @@ std::uint64_t LaneState::oldest_journal_number() const {
 
 std::unique_ptr<LaneState> LaneState::copy() const {
   auto lane = std::make_unique<LaneState>(lane_);
-  lane->devices_ = devices_;
+  lane->devices_ = devices_.copy_rows();
   lane->devices_.apply_deferred();
-  for (const auto& [client_id, client] : clients_) {
+  for (const auto& [client_id, client] : clients()) {
     lane->load_client(client_id, client.row);
     if (!client.session) continue;
     Session& session = *lane->find_session(client.row.number);
@@ -371,15 +361,13 @@ void LaneState::load_pace(BytesView stream, BytesView key, PaceRow row) {
 Bytes LaneState::digest() const {
   Bytes out;
   Encoder encode{out};
-  std::map<BytesView, const Client*> clients;
-  for (const auto& [id, client] : clients_) clients[id] = &client;
-  for (const auto& [id, client] : clients) {
-    encode(Bytes{id}, client->row);
-    if (!client->session) continue;
-    std::vector<FilterRow> filters = client->session->filters.rows();
+  for (const auto& [id, client] : clients()) {
+    encode(id, client.row);
+    if (!client.session) continue;
+    std::vector<FilterRow> filters = client.session->filters.rows();
     std::ranges::sort(filters, {}, &FilterRow::filter);
     encode(filters);
-    client->session->queue.encode_durable(out);
+    client.session->queue.encode_durable(out);
   }
   std::map<std::uint64_t, const Outbox*> outboxes;
   for (const auto& [id, outbox] : outboxes_) outboxes[id] = &outbox;

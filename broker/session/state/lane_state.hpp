@@ -90,8 +90,6 @@ class LaneState {
   // none. A record that was applied before changes nothing. REQUIRES: index order.
   void apply(const storage::Record& record, std::uint64_t journal_number,
              const storage::MessageRef& message, Effects& effects);
-  // The same for a StatesChanged, whose `result` the leader has kept.
-  void apply_change(const storage::Record& record, BytesView result);
 
   LaneId lane() const { return lane_; }
   cluster::LaneLog& log() { return log_; }
@@ -112,8 +110,8 @@ class LaneState {
   std::vector<storage::ConsumerPut> skip_lost_offsets(WallMillis now);
   const Bytes* consumer(BytesView stream, BytesView consumer) const;
 
-  TextMap<Client>& clients() { return clients_; }
-  const TextMap<Client>& clients() const { return clients_; }
+  auto clients() const { return devices_.clients(); }
+  std::size_t client_count() const { return devices_.client_count(); }
   boost::unordered_flat_map<std::uint64_t, Outbox>& outboxes() { return outboxes_; }
   const boost::unordered_flat_map<std::uint64_t, Outbox>& outboxes() const { return outboxes_; }
   Ledger& ledger() { return ledger_; }
@@ -154,7 +152,6 @@ class LaneState {
 
   LaneId lane_ = 0;
   cluster::LaneLog log_;
-  TextMap<Client> clients_;
   boost::unordered_flat_map<SessionNumber, Session*> sessions_;
   boost::unordered_flat_map<std::uint64_t, Outbox> outboxes_;
   std::set<Seen> seen_;

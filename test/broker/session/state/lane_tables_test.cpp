@@ -29,6 +29,22 @@ TEST_CASE("a device is listed once, and only while it has a row", "[session]") {
   CHECK(table.count(DeviceRowKind::state) == 0);
 }
 
+TEST_CASE("a client shares the slot of its device", "[session]") {
+  LaneState lane;
+  lane.load_consumer("$devices", "\0svan"sv, "row");
+  for (const char* const id : {"van", "app"}) lane.load_client(id, {});
+  CHECK(lane.devices().devices().size() == 2);
+  const auto copy = lane.copy();
+  CHECK(copy->digest() == lane.digest());
+  CHECK(copy->client_count() == 2);
+  lane.load_consumer("$devices", "\0svan"sv, {});
+  CHECK(lane.find_client("van") != nullptr);
+  for (const char* const id : {"van", "app"}) copy->devices().erase_client(id);
+  CHECK(copy->client_count() == 0);
+  CHECK(copy->devices().devices().size() == 1);
+  CHECK(*copy->devices().find({DeviceRowKind::state, "van"}) == "row");
+}
+
 TEST_CASE("the record table indexes the changes of the broker's own records", "[session]") {
   LaneState lane;
   const auto change = [&](const storage::RecordRow& row) {

@@ -4,12 +4,13 @@
 
 #include <catch2/catch.hpp>
 
-#include "broker/session/state/session.hpp"
+#include "broker/session/state/device_slot.hpp"
 
 namespace naru::broker::session_memory_test {
 
 TEST_CASE("A session stays within its memory budget", "[session]") {
   CHECK(sizeof(Session) <= 184);
+  CHECK(sizeof(DeviceSlot) <= 88);
 }
 
 TEST_CASE("An offline session's queue takes memory only while it has entries", "[session]") {
