@@ -14,6 +14,10 @@ namespace {
 
 constexpr char typed_head_mark = '\x01';  // A note of format version 3 has a digit in its place.
 
+// This mark stands for the usual head, so that a rule with a short name needs no allocation for it.
+constexpr BytesView usual_head_mark = "\x02";
+const ReportHead usual_head{ReportHead::Kind::sample, Evidence::of_arrival()};
+
 // Up to format version 3, a head is "TIME" or "TIME WORD". Format version 2 reads only the time.
 struct ReleasedHead {
   BytesView word;
@@ -58,6 +62,7 @@ Bytes ReportHead::encode(BytesView rule, FormatVersion version) const {
   Bytes note{rule};
   note += ": ";
   if (!supports(version, Feature::report_evidence)) return note + released_text(*this);
+  if (*this == usual_head) return note += usual_head_mark;
   note += typed_head_mark;
   encode_fields(*this, note);
   return note;
@@ -65,6 +70,7 @@ Bytes ReportHead::encode(BytesView rule, FormatVersion version) const {
 
 ReportHead ReportHead::decode(BytesView note_text) {
   const BytesView text = parse_note_text(note_text).text;
+  if (text == usual_head_mark) return usual_head;
   if (!text.starts_with(typed_head_mark)) return parse_released_text(text);
   ReportHead head;
   return decode_fields(text.substr(1), head) && head.kind <= Kind::lost ? head : ReportHead{};
