@@ -41,14 +41,13 @@ bool refuse_if_taken_over(LaneShard& lanes, LaneFleet& fleet, const StoredHop& h
   return true;
 }
 
-void append_with_report(LaneShard& lanes, LaneFleet& fleet, hop::StreamAppend& record) {
-  hop::StreamAppend report = take_report(record);
+void append_to_stream(LaneShard& lanes, LaneFleet& fleet, hop::StreamAppend& record) {
   UnitDraft unit{lanes.context().units};
-  if (lanes.streams().has_room_for(record) && fleet.log_report(report, unit))
-    return lanes.streams().store(record, unit);
-  if (record.reply.number != 0) report.reply.number = record.reply.number |= half_answer;
-  lanes.on(record);
-  fleet.on(report);
+  if (!record.report_note.empty()) {
+    hop::StreamAppend report = take_report(record);
+    if (!fleet.on_report(report, unit)) record.reply = half_of(record.reply);
+  }
+  lanes.streams().on(record, unit);
 }
 }  // namespace
 
@@ -286,10 +285,9 @@ void ShardCore::on(hop::Forward& forward) {
 void ShardCore::on(hop::StreamAppend& append) {
   beat().note(append);
   if (refuse_if_taken_over(lanes_, fleet(), append)) return;
-  if (!append.report_note.empty()) return append_with_report(lanes_, fleet(), append);
   if (append.stream == state_stream) return fleet().on(append);
   if (append.stream == bridge_stream) return requeue_for_bridge(*this, append);
-  lanes_.on(append);
+  append_to_stream(lanes_, fleet(), append);
 }
 
 void ShardCore::on(const hop::Enqueue& enqueue) {

@@ -13,12 +13,13 @@
 namespace naru::test {
 namespace {
 
-constexpr BytesView state_filter = "load/+/1";
+constexpr BytesView state_filter = "load/+/1", report_stream = "reports";
 
 struct DeviceFindings {
   std::map<Bytes, bool> is_connected;            // By the last event.
   std::map<Bytes, std::set<Bytes>> open_alerts;  // The topics, by device.
   std::set<Bytes> states;
+  std::map<Bytes, std::size_t> records;  // Of report_stream, by device.
   std::vector<std::string> faults;
 
   void read_alert(BytesView value) {
@@ -33,6 +34,12 @@ struct DeviceFindings {
                                : open.erase(Bytes{event.topic}) != 0;
     if (!is_change || open.size() > 1)
       faults.push_back("an alert event is repeated or out of order: " + Bytes{event.payload});
+  }
+
+  void read_record(BytesView value) {
+    storage::StreamRow row;
+    if (!storage::decode_row(value, row) || row.sequence != ++records[row.key])
+      faults.push_back("a report's record is out of sequence: " + row.key);
   }
 
   void read_event(BytesView value) {
@@ -64,6 +71,8 @@ void turn_devices_on(SimNodeOptions& options) {
   rule.key = "${topic[1]}";
   rule.select = {"client_id as sender"};
   options.rules.push_back(broker::make_rule(rule).value());
+  rule.name = rule.stream = report_stream;  // The two are joined; see joined_report.hpp.
+  options.rules.push_back(broker::make_rule(rule).value());
 }
 
 std::vector<std::string> check_devices(const std::vector<const storage::KvStore*>& stores,
@@ -71,6 +80,7 @@ std::vector<std::string> check_devices(const std::vector<const storage::KvStore*
   constexpr std::size_t lane_bytes = 2;
   const Bytes events = storage::stream_prefix(0, "presence").substr(lane_bytes) + 'r';
   const Bytes alerts = storage::stream_prefix(0, "alerts").substr(lane_bytes) + 'r';
+  const Bytes reports = storage::stream_prefix(0, report_stream).substr(lane_bytes) + 'r';
   const Bytes states =
       storage::consumer_key(0, storage::device_rows_stream, Bytes{'\0', 's'}).substr(lane_bytes);
   DeviceFindings found;
@@ -81,6 +91,7 @@ std::vector<std::string> check_devices(const std::vector<const storage::KvStore*
       const Bytes value{rows->value()};
       if (has_all_events && key.starts_with(events)) found.read_event(value);
       if (key.starts_with(alerts)) found.read_alert(value);
+      if (key.starts_with(reports)) found.read_record(value);
       if (key.starts_with(states) && broker::decode_state(&value).value().version != 0)
         found.states.emplace(key.substr(states.size()));
     }
@@ -90,12 +101,16 @@ std::vector<std::string> check_devices(const std::vector<const storage::KvStore*
   for (const auto& [device, open] : found.open_alerts) {
     if (open.empty()) found.faults.push_back("a report's alert events are incomplete: " + device);
   }
+  std::map<Bytes, std::size_t> acknowledged;
   for (const Publish& publish : run.publishes) {
     const BytesView topic = run.history.text(publish.topic);
     if (publish.qos == 0 || publish.acked == never || !filter_matches(state_filter, topic))
       continue;
     const BytesView below = topic.substr(topic.find('/') + 1);
-    if (found.states.contains(Bytes{below.substr(0, below.find('/'))})) continue;
+    const Bytes device{below.substr(0, below.find('/'))};
+    if (++acknowledged[device] > found.records[device])
+      found.faults.push_back("fewer records than reports: " + run.history.line(publish.sent));
+    if (found.states.contains(device)) continue;
     found.faults.push_back("acknowledged and not in a state: " + run.history.line(publish.sent));
   }
   return found.faults;

@@ -17,7 +17,7 @@ namespace naru::test {
 
 // The other seeds keep the paths on which a clean session writes nothing.
 inline bool has_devices(std::uint64_t seed) { return seed % 4 == 2; }
-// Also adds a rule that merges the messages to load/N/1 into the state of device N.
+// Also adds rules that put the messages to load/N/1 into a stream and the state of device N.
 void turn_devices_on(SimNodeOptions& options);
 
 // Every device with an acknowledged message has a state. If `has_all_events`, each device's events

@@ -213,7 +213,8 @@ void LaneLoad::append_envelope() {
                            Carried{storage::Message::make(view)},
                            Repeat::none,
                            {}};
-  node_->home_of(lane).on(append);
+  UnitDraft unit{node_->home_of(lane).context().units};
+  node_->home_of(lane).streams().on(append, unit);
 }
 
 void LaneLoad::put_consumer() {

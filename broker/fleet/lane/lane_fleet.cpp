@@ -11,10 +11,9 @@ namespace naru::broker {
 
 namespace {
 
-enum class DeviceRequest : std::uint8_t { telemetry, get, update, delta, of_protocol };
+enum class DeviceRequest : std::uint8_t { get, update, delta, of_protocol };
 
 DeviceRequest request_in(const hop::StreamAppend& append) {
-  if (!append.note_text.empty()) return DeviceRequest::telemetry;  // The note names its rule.
   const auto topic = parse_state_topic(append.message.message->view().topic);
   if (!topic) return DeviceRequest::of_protocol;
   if (topic->operation == "get") return DeviceRequest::get;
@@ -47,12 +46,20 @@ void LaneFleet::connect(DeviceProtocols all, DeviceProtocols enabled) {
   }
 }
 
+bool LaneFleet::refuse_if_behind_failed(const hop::StreamAppend& append) {
+  if (!context_.units.is_behind_failed(append.reply)) return false;
+  context_.units.refuse(append.reply);
+  return true;
+}
+
 void LaneFleet::on(hop::StreamAppend& append) {
-  if (context_.units.is_behind_failed(append.reply)) return context_.units.refuse(append.reply);
-  const DeviceRequest request = request_in(append);
-  if (request != DeviceRequest::telemetry) flush();
-  switch (request) {
-    case DeviceRequest::telemetry: presence_.on_report(append); return telemetry_.on(append);
+  if (!append.note_text.empty()) {  // The note names its rule.
+    if (UnitDraft unit{context_.units}; on_report(append, unit)) states_.acknowledge(append, unit);
+    return;
+  }
+  if (refuse_if_behind_failed(append)) return;
+  flush();
+  switch (request_in(append)) {
     case DeviceRequest::get: return states_.on_get(append);
     case DeviceRequest::update: return states_.on_update(append);
     case DeviceRequest::delta: return states_.send_delta(context_.led(append.lane), append.key);
@@ -64,10 +71,13 @@ void LaneFleet::on(hop::StreamAppend& append) {
   context_.units.refuse(append.reply);
 }
 
-bool LaneFleet::log_report(const hop::StreamAppend& report, UnitDraft& unit) {
-  if (!context_.room.sessions) return false;
+bool LaneFleet::on_report(hop::StreamAppend& report, UnitDraft& unit) {
+  if (refuse_if_behind_failed(report) || states_.refuse_if_disk_full(report)) return false;
   presence_.on_report(report);
-  return telemetry_.try_log(report, head_of_report(report), unit);
+  const ReportHead head = head_of_report(report);
+  if (telemetry_.try_log(report, head, unit)) return true;
+  telemetry_.on_unusual(report, head);
+  return false;
 }
 
 void LaneFleet::add_guard_times(BytesView device, const CommandGuard& guard,
@@ -99,9 +109,7 @@ void LaneFleet::on_row_settled(LaneState& lane, DeviceRowName name, bool has_fai
   if (name.kind == DeviceRowKind::tags && !has_failed && context_.decides(lane.lane()))
     commands_.on_state(lane, name.id);
   if (name.kind != DeviceRowKind::state && name.kind != DeviceRowKind::shadow) return;
-  // The key of a state is the whole id, which may contain a zero byte.
-  replies_.settle(lane.lane(), name.kind == DeviceRowKind::state ? name.id : name.device(),
-                  has_failed);
+  replies_.settle(lane.lane(), name.owner(), has_failed);
   if (has_failed || !context_.decides(lane.lane())) return;
   guards_.on_state(name.device());
   commands_.on_state(lane, name.device());

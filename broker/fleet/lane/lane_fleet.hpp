@@ -23,9 +23,9 @@ class LaneFleet final : public DeviceEvents, public CommandDelivery {
   // which can come from a node that has enabled one earlier than this node.
   void connect(DeviceProtocols all, DeviceProtocols enabled);
   void on(hop::StreamAppend& append);
-  // Adds an ordinary report to the caller's unit, and leaves the answer to the caller. Returns
-  // false, and leaves the unit empty, if the report needs on().
-  bool log_report(const hop::StreamAppend& report, UnitDraft& unit);
+  // Adds an ordinary report to the empty unit and returns true; the caller then answers for it. Any
+  // other report is merged and answered here.
+  bool on_report(hop::StreamAppend& report, UnitDraft& unit);
 
   LanePresence& presence() { return presence_; }
   LaneAlerts& alerts() { return alerts_; }
@@ -63,6 +63,8 @@ class LaneFleet final : public DeviceEvents, public CommandDelivery {
                        MeasurementTimes& times) override;
 
  private:
+  bool refuse_if_behind_failed(const hop::StreamAppend& append);
+
   LaneContext& context_;
   LaneCommands& commands_;
   DeviceProtocols all_, enabled_;

@@ -45,13 +45,9 @@ bool LaneTelemetry::try_log(const hop::StreamAppend& report, const ReportHead& h
          states_.log_report(report, head.evidence, unit);
 }
 
-void LaneTelemetry::on(hop::StreamAppend& append) {
-  if (states_.refuse_if_disk_full(append)) return;
+void LaneTelemetry::on_unusual(hop::StreamAppend& append, const ReportHead& head) {
   if (context_.settings.fleet.devices_per_lane == 0) return context_.units.accept(append.reply);
-  const ReportHead head = head_of_report(append);
   const bool is_lost = head.kind == ReportHead::Kind::lost;
-  if (UnitDraft unit{context_.units}; try_log(append, head, unit))
-    return states_.acknowledge(append, unit);
   const auto [merged, reason] = is_lost ? MergeResult{Merged::refused} : merge(append, head);
   if (merged == Merged::whole) return;
 

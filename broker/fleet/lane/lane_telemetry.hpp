@@ -31,9 +31,10 @@ class LaneTelemetry {
   LaneTelemetry(LaneContext& context, LaneStreams& streams, LaneDeviceStates& states)
       : context_(context), streams_(streams), states_(states) {}
 
-  void on(hop::StreamAppend& append);
   // Returns false, and does nothing, unless the report is ordinary. It is not answered.
   bool try_log(const hop::StreamAppend& report, const ReportHead& head, UnitDraft& unit);
+  // Merges and answers a report that try_log() has not taken.
+  void on_unusual(hop::StreamAppend& append, const ReportHead& head);
   // Returns the device's document if it has changes that are not written yet, or else null.
   const LaneDeviceStates::Draft* unwritten(BytesView device) const;
   // Call before anything else writes state. REQUIRES: no unit with records is being drafted.

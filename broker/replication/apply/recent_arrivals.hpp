@@ -9,10 +9,9 @@
 
 #include <vector>
 
-#include <boost/container/deque.hpp>
-
 #include "broker/rules/stream_note.hpp"
 #include "broker/session/state/arrived.hpp"
+#include "storage/base/block_deque.hpp"
 
 namespace naru::broker {
 
@@ -43,10 +42,7 @@ class RecentArrivals {
   }
 
  private:
-  // std::deque would allocate for every fourth one.
-  using Queue =
-      boost::container::deque<Arrived, void,
-                              boost::container::deque_options_t<boost::container::block_size<256>>>;
+  using Queue = BlockDeque<Arrived, 256>;
 
   Queue queues_, streams_;
 };

@@ -13,8 +13,10 @@ bool can_join(const hop::StreamAppend& record, const hop::StreamAppend& report) 
                          !is_dead(static_cast<StreamNote>(record.note));
   const bool is_report =
       report.stream == state_stream && report.note == 0 && !report.note_text.empty();
-  return is_record && is_report && record.key == report.key &&
-         record.message.message == report.message.message;
+  if (!is_record || !is_report || record.key != report.key) return false;
+  // Rules that decode a payload each make their own copy of the result.
+  const storage::MessageRef &first = record.message.message, &second = report.message.message;
+  return first == second || first->encoded() == second->encoded();
 }
 
 }  // namespace
@@ -22,16 +24,23 @@ bool can_join(const hop::StreamAppend& record, const hop::StreamAppend& report) 
 void join_reports(std::vector<hop::StreamAppend>& appends) {
   for (std::size_t next = 1; next < appends.size(); ++next) {
     hop::StreamAppend &first = appends[next - 1], &second = appends[next];
-    if (!can_join(first, second)) continue;
-    first.report_note = std::move(second.note_text);
-    appends.erase(appends.begin() + static_cast<std::ptrdiff_t>(next));
+    const bool is_report_first = can_join(second, first);
+    if (!is_report_first && !can_join(first, second)) continue;
+    hop::StreamAppend& record = is_report_first ? second : first;
+    record.report_note = std::move((is_report_first ? first : second).note_text);
+    appends.erase(appends.begin() + static_cast<std::ptrdiff_t>(is_report_first ? next - 1 : next));
   }
 }
 
 hop::StreamAppend take_report(hop::StreamAppend& record) {
-  return {
-      record.lane,    Bytes{state_stream}, record.key,  0, std::exchange(record.report_note, {}),
-      record.message, record.repeat,       record.reply};
+  return {record.lane,
+          Bytes{state_stream},
+          record.key,
+          0,
+          std::exchange(record.report_note, {}),
+          record.message,
+          record.repeat,
+          half_of(record.reply)};
 }
 
 }  // namespace naru::broker

@@ -53,7 +53,6 @@ class LaneShard {
   void on(const hop::OriginForget& forget);
   void on(const hop::OriginsForget& forget);
   void on(const hop::OriginsAsk& ask);
-  void on(hop::StreamAppend& append);
   void on(const hop::CommandOffer& offer);
   void on(const hop::CommandAcked& acked);
   void on(hop::CommandReply& reply);

@@ -25,7 +25,6 @@ void LaneShard::on(hop::PublishLater& later) { parts_->outboxes.on(later); }
 void LaneShard::on(const hop::OriginForget& forget) { parts_->origins.forget({forget.origin}); }
 void LaneShard::on(const hop::OriginsForget& forget) { parts_->origins.forget(forget.origins); }
 void LaneShard::on(const hop::OriginsAsk& ask) { parts_->origins.on(ask); }
-void LaneShard::on(hop::StreamAppend& append) { parts_->streams.on(append); }
 void LaneShard::on(const hop::CommandOffer& offer) { parts_->commands.on(offer); }
 void LaneShard::on(const hop::CommandAcked& acked) { parts_->commands.on(acked); }
 void LaneShard::on(hop::CommandReply& reply) { parts_->commands.on(reply); }

@@ -5,6 +5,7 @@
 
 #include "broker/mqtt/routing/origin_node.hpp"
 #include "broker/rules/rule.hpp"
+#include "broker/session/hop/joined_report.hpp"
 #include "broker/session/leader/lane_origins.hpp"
 #include "broker/session/leader/stream_position.hpp"
 #include "broker/sink/sink_position.hpp"
@@ -24,25 +25,6 @@ LaneStreams::Name LaneStreams::name_of(const storage::Origin& origin, LaneId lan
   name_.assign(stream).append(1, '\0').append(rule);
   const auto next = static_cast<std::uint32_t>(names_.size());
   return {origin, context_.arrival_scope(lane), names_.try_emplace(name_, next).first->second};
-}
-
-// Answers it, too.
-bool LaneStreams::has_arrived(LaneState& lane, const hop::StreamAppend& append) {
-  const BytesView rule = parse_note_text(append.note_text).source;
-  const std::uint64_t* const offset = arrived_.find(
-      name_of(append.message.message->view().origin, lane.lane(), append.stream, rule));
-  if (offset == nullptr) return false;
-  if (*offset < lane.stream(append.stream).end()) {
-    context_.units.accept(append.reply);
-  } else if (context_.units.is_replicated()) {
-    UnitDraft unit{context_.units};
-    unit.follow_earlier(lane);
-    unit.reply(append.reply);
-    unit.submit(true);
-  } else {
-    context_.units.refuse(append.reply);  // Not yet: it comes again.
-  }
-  return true;
 }
 
 // It may come again, and its offset is given to another one.
@@ -106,33 +88,44 @@ void LaneStreams::to_dead_letters(hop::StreamAppend append, StreamNote note, Byt
   context_.to_leader_of(append.lane, std::move(append));
 }
 
-void LaneStreams::on(hop::StreamAppend& append) {
-  LaneState& lane = context_.led(append.lane);
-  if (append.repeat == Repeat::owed &&
-      lane.has_seen({append.message.message->view().origin, append.stream,
-                     Bytes{parse_note_text(append.note_text).source}})) {
-    ++context_.counters.repeated;
-    return context_.units.accept(append.reply);
+LaneStreams::Admission LaneStreams::admit(LaneState& lane, const hop::StreamAppend& append) {
+  if (append.repeat != Repeat::none) {
+    const storage::Origin& origin = append.message.message->view().origin;
+    const BytesView rule = parse_note_text(append.note_text).source;
+    if (append.repeat == Repeat::owed && lane.has_seen({origin, append.stream, Bytes{rule}})) {
+      ++context_.counters.repeated;
+      return Admission::is_committed;
+    }
+    if (const auto* const offset =
+            arrived_.find(name_of(origin, lane.lane(), append.stream, rule))) {
+      if (*offset < lane.stream(append.stream).end()) return Admission::is_committed;
+      // Without replication, the sender tries again.
+      return context_.units.is_replicated() ? Admission::is_uncommitted : Admission::is_refused;
+    }
   }
-  if (append.repeat != Repeat::none && has_arrived(lane, append)) return;
   // A bridge's dead letter replaces an entry of its queue, which cannot drain until it is stored.
   const bool frees_queue = append.stream == dead_letter_stream && is_bridge_note(append.note_text);
   const bool has_room = frees_queue ? context_.room.ledger : context_.room.streams;
   if (!has_room) ++context_.counters.refused_disk_full;
-  if (!has_room || (context_.units.is_behind_failed(append.reply))) {
+  return has_room && !context_.units.is_behind_failed(append.reply) ? Admission::is_new
+                                                                    : Admission::is_refused;
+}
+
+void LaneStreams::on(hop::StreamAppend& append, UnitDraft& unit) {
+  LaneState& lane = context_.led(append.lane);
+  const Admission admission = admit(lane, append);
+  if (admission == Admission::is_new) return store(lane, append, unit);
+  if (admission == Admission::is_refused) {
+    unit.submit(false);
     return context_.units.refuse(append.reply);
   }
-  UnitDraft unit{context_.units};
-  store(append, unit);
+  if (admission == Admission::is_uncommitted) unit.follow_earlier(lane);
+  if (unit.empty()) return context_.units.accept(append.reply);
+  unit.reply(append.reply);
+  unit.submit(true);
 }
 
-bool LaneStreams::has_room_for(const hop::StreamAppend& append) {
-  return append.repeat == Repeat::none && context_.room.streams &&
-         !context_.units.is_behind_failed(append.reply);
-}
-
-void LaneStreams::store(hop::StreamAppend& append, UnitDraft& unit) {
-  LaneState& lane = context_.led(append.lane);
+void LaneStreams::store(LaneState& lane, hop::StreamAppend& append, UnitDraft& unit) {
   const MessageRef& message = append.message.message;
   const BytesView rule = parse_note_text(append.note_text).source;
   const bool is_owed = append.repeat == Repeat::owed;
@@ -140,7 +133,11 @@ void LaneStreams::store(hop::StreamAppend& append, UnitDraft& unit) {
   if (is_full && append.stream == dead_letter_stream) {
     append.key.clear();  // One for all that are too many.
   } else if (is_full) {
-    unit.submit(false);  // The dead letter follows it in this lane, and is answered for both.
+    if (!unit.empty()) {  // It has the report, and the dead letter may go to another lane.
+      append.reply = half_of(append.reply);
+      unit.reply(append.reply);
+      unit.submit(true);
+    }
     return reject_key(std::move(append));
   }
   paces_.let_out(lane, append.stream, append.key, unit);

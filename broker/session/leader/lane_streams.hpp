@@ -26,11 +26,8 @@ class LaneStreams {
 
   LanePaces& paces() { return paces_; }
 
-  void on(hop::StreamAppend& append);
-  // Returns true if the append is not a repeat, and on() would not refuse it.
-  bool has_room_for(const hop::StreamAppend& append);
-  // Adds the record and its answer to the unit, and submits that. REQUIRES: on() would not refuse.
-  void store(hop::StreamAppend& append, UnitDraft& unit);
+  // Answers the append, and submits the unit. That can hold the report which was joined to it.
+  void on(hop::StreamAppend& append, UnitDraft& unit);
   // Adds one of the broker's own events to the unit. Its key is the message's sender.
   void append_event(LaneState& lane, BytesView stream, const storage::MessageRef& message,
                     UnitDraft& unit);
@@ -80,7 +77,9 @@ class LaneStreams {
   Name name_of(const storage::Origin& origin, LaneId lane, BytesView stream, BytesView rule);
   void add_mark(LaneState& lane, storage::StreamMarked mark, UnitDraft& unit);
   void trim(LaneState& lane, BytesView stream, std::uint64_t point, UnitDraft& unit);
-  bool has_arrived(LaneState& lane, const hop::StreamAppend& append);
+  enum class Admission : std::uint8_t { is_new, is_committed, is_uncommitted, is_refused };
+  Admission admit(LaneState& lane, const hop::StreamAppend& append);
+  void store(LaneState& lane, hop::StreamAppend& append, UnitDraft& unit);
   bool has_no_key_left(LaneState& lane, BytesView name, BytesView key, UnitDraft& unit);
 
   LaneContext& context_;

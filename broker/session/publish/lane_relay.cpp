@@ -11,10 +11,10 @@
 namespace naru::broker {
 namespace {
 
-// A number is a flag, the lane, the low bits of the start count, `half_answer`, and a count of
+// A number is a flag, `half_answer`, the lane, the low bits of the start count, and a count of
 // attempts.
-constexpr unsigned relay_lane_shift = 55, relay_start_shift = 43;
-static_assert(half_answer == std::uint64_t{1} << (relay_start_shift - 1));
+constexpr unsigned relay_lane_shift = 54, relay_start_shift = 42;
+static_assert(half_answer == std::uint64_t{cluster::lane_count} << relay_lane_shift);
 constexpr StoreMillis relay_check_interval = 100;
 
 std::size_t bytes_in(const LaneRelay::Part& part) {
@@ -29,6 +29,11 @@ std::size_t bytes_in(const LaneRelay::Part& part) {
 }
 
 }  // namespace
+
+void LaneRelay::Lane::erase_answered() {
+  const auto is_answered = [](const Entry& entry) { return entry.open == 0; };
+  entries.erase(std::remove_if(entries.begin(), entries.end(), is_answered), entries.end());
+}
 
 bool LaneRelay::is_unavailable(LaneId lane) const {
   return lanes_[lane].leader == nowhere && now_ >= lanes_[lane].leaderless_since + leaderless_max;
@@ -116,11 +121,10 @@ LaneRelay::Lane& LaneRelay::lane_of_number(std::uint64_t number) {
   return lanes_[(number >> relay_lane_shift) % cluster::lane_count];
 }
 
-std::ranges::subrange<std::deque<LaneRelay::Entry>::iterator> LaneRelay::entries_from(
-    std::uint64_t number) {
+std::ranges::subrange<LaneRelay::Entries::iterator> LaneRelay::entries_from(std::uint64_t number) {
   if (lanes_.empty() || lane_of_number(number).leader == nowhere) return {};
   number &= ~half_answer;
-  std::deque<Entry>& entries = lane_of_number(number).entries;
+  Entries& entries = lane_of_number(number).entries;
   const auto entry = std::ranges::lower_bound(entries, number, {}, &Entry::number);
   if (entry == entries.end() || entry->number != number || entry->open == 0) return {};
   return {entry, entries.end()};
@@ -149,7 +153,7 @@ std::vector<std::uint64_t> LaneRelay::drop_doomed() {
       dropped.push_back(std::exchange(entry.open, 0));
       --size_;
     }
-    std::erase_if(lanes_[id].entries, [](const Entry& entry) { return entry.open == 0; });
+    lanes_[id].erase_answered();
   }
   return dropped;
 }
@@ -221,14 +225,12 @@ std::vector<std::uint64_t> LaneRelay::drop(
   std::vector<std::uint64_t> dropped;
   for (LaneId id = 0; id < cluster::lane_count && size_ != 0; ++id) {
     Lane& lane = lanes_[id];
-    std::erase_if(lane.entries, [&](const Entry& entry) {
-      if (entry.open != 0 && drops(id, entry.open)) {
-        dropped.push_back(entry.open);
-        --size_;
-        return true;
-      }
-      return entry.open == 0;
-    });
+    for (Entry& entry : lane.entries) {
+      if (entry.open == 0 || !drops(id, entry.open)) continue;
+      dropped.push_back(std::exchange(entry.open, 0));
+      --size_;
+    }
+    lane.erase_answered();
     if (lane.entries.empty()) waiting_bytes_ -= std::exchange(lane.waiting_bytes, 0);
   }
   return dropped;

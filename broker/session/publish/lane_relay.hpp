@@ -10,7 +10,6 @@
 // lanes without a leader by ShardSettings::spool_bytes and by leaderless_max.
 #pragma once
 
-#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -23,6 +22,7 @@
 #include "broker/session/context/shard_output.hpp"
 #include "broker/session/context/shard_settings.hpp"
 #include "broker/session/publish/lane_router.hpp"
+#include "storage/base/block_deque.hpp"
 
 namespace naru::broker {
 
@@ -76,18 +76,21 @@ class LaneRelay {
     bool is_doomed = false;         // See doom_later().
     bool is_half_answered = false;  // In the latest attempt.
   };
+  using Entries = BlockDeque<Entry, 8>;
   struct Lane {
+    void erase_answered();
+
     Place leader = nowhere;
     StoreMillis leaderless_since = 0;
     std::size_t waiting_bytes = 0;  // Added while it has had no leader.
     std::uint64_t resent_through = 0;
-    std::deque<Entry> entries;  // Their numbers ascend while it has a leader.
+    Entries entries;  // Their numbers ascend while it has a leader.
   };
 
   // A part whose message other parts have brought already adds none of its bytes.
   Entry& add(LaneId lane, Part part, bool counts_message = true);
   // Returns the lane's unanswered entry with this number and those after it, or nothing.
-  std::ranges::subrange<std::deque<Entry>::iterator> entries_from(std::uint64_t number);
+  std::ranges::subrange<Entries::iterator> entries_from(std::uint64_t number);
   Lane& lane_of_number(std::uint64_t number);
   std::uint64_t next_number(LaneId lane);
   // The hops of one Enqueue, as positions in the output, by leader and by whether they are resent.

@@ -3,13 +3,24 @@
 
 #include <algorithm>
 
+#include "broker/session/hop/joined_report.hpp"
+
 namespace naru::broker {
 
 OpenPublish* LaneRouter::on(const hop::Committed& committed) {
-  OpenPublish* const open = open_.find(committed.number);
+  OpenPublish* const open = open_.find(committed.number & ~half_answer);
   const MemberNumber node = member_of(committed.by);
-  if (open == nullptr || node == settings_.cluster.member) return open;
-  return open->answered_by(node) ? open : nullptr;  // The loss of the node has settled it already.
+  const bool is_far = node != settings_.cluster.member;
+  // The loss of a node has settled its parts already.
+  if (open == nullptr || (is_far && !open->awaits(node))) return nullptr;
+  // Any two halves of a node make one answer.
+  if ((committed.number & half_answer) != 0 && std::erase(open->half_answered, node) == 0) {
+    open->half_answered.push_back(node);
+    ++open->parts;  // This answer settles one part, and the other half is still open.
+  } else if (is_far) {
+    open->answered_by(node);
+  }
+  return open;
 }
 
 void LaneRouter::count_unwanted(const std::vector<LaneId>& lanes, const Matches& matches) {

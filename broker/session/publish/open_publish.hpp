@@ -25,6 +25,8 @@ struct OpenPublish {
     bool is_live = false;  // Nothing of it is stored there, so losing the node fails no publish.
     // The message for that node's clean sessions, or with QoS 0 a MissedReport. Null: neither.
     storage::MessageRef live{};
+
+    bool is_open_at(MemberNumber member) const { return node == member && !answered; }
   };
 
   Waiter waiter;
@@ -32,29 +34,31 @@ struct OpenPublish {
   std::vector<Place> failed_by;  // One for each part.
   PublisherId publisher;
   bool refused = false;
-  bool is_orphaned = false;     // It came from an outbox in a lane that is no longer led here.
-  bool away = false;            // Somebody who was to store it could not be reached.
-  ReplyTo forwarded;            // Who waits, where that is another node.
-  storage::Origin origin;       // Of what that node has forwarded.
-  std::vector<FarPart> far;     // Of other nodes.
+  bool is_orphaned = false;  // It came from an outbox in a lane that is no longer led here.
+  bool away = false;         // Somebody who was to store it could not be reached.
+  ReplyTo forwarded;         // Who waits, where that is another node.
+  storage::Origin origin;    // Of what that node has forwarded.
+  std::vector<FarPart> far;  // Of other nodes.
+  // The nodes that have sent an odd number of half answers; see joined_report.hpp.
+  std::vector<MemberNumber> half_answered;
   std::size_t grown_bytes = 0;  // See RuleCost.
 
   void wait_for(Place place, MemberNumber self) {
     ++parts;
     if (member_of(place) != self) far.push_back({member_of(place), {}, false, 0});
   }
-  bool answered_by(MemberNumber node) {  // False: nothing of it is open.
-    const auto part = std::ranges::find_if(
-        far, [&](const FarPart& each) { return each.node == node && !each.answered; });
-    if (part == far.end()) return false;
-    part->answered = true;
-    return true;
+  void answered_by(MemberNumber node) {  // REQUIRES: awaits(node).
+    std::ranges::find_if(far, [&](const FarPart& each) {
+      return each.is_open_at(node);
+    })->answered = true;
+  }
+  bool awaits(MemberNumber node) const {
+    return std::ranges::any_of(far, [&](const FarPart& each) { return each.is_open_at(node); });
   }
   // None where it has answered all.
   std::vector<FarPart> take_parts_of(MemberNumber node) {
-    const auto is_open = [&](const FarPart& each) { return each.node == node && !each.answered; };
     std::vector<FarPart> taken;
-    if (std::ranges::none_of(far, is_open)) return taken;
+    if (!awaits(node)) return taken;
     const auto others =
         std::ranges::stable_partition(far, [&](const FarPart& each) { return each.node != node; });
     taken.assign(std::move_iterator{others.begin()}, std::move_iterator{others.end()});

@@ -7,13 +7,14 @@
 #pragma once
 
 #include <boost/unordered/unordered_flat_map.hpp>
-#include <deque>
 #include <utility>
 #include "broker/session/context/failed_publishes.hpp"
 #include "broker/session/context/shard_output.hpp"
 #include "broker/session/context/shard_settings.hpp"
+#include "broker/session/hop/joined_report.hpp"
 #include "broker/session/publish/forwarded_publishes.hpp"
 #include "broker/session/publish/open_publish.hpp"
+#include "storage/base/block_deque.hpp"
 
 namespace naru::broker {
 
@@ -22,7 +23,7 @@ class OpenPublishes {
   OpenPublishes(const ShardSettings& settings, ShardOutput& output)
       : settings_(settings),
         output_(output),
-        base_(std::uint64_t{settings.incarnation} << 32 | 1) {}
+        base_((std::uint64_t{settings.incarnation} << 32 | 1) % half_answer) {}
 
   void use_failures(FailedPublishers& failed) { failed_ = &failed; }  // Those of the lanes.
 
@@ -30,7 +31,7 @@ class OpenPublishes {
   std::uint64_t next_number() const { return base_ + open_.size(); }  // Of the next add().
   OpenPublish& add(OpenPublish&& open) { return open_.emplace_back(std::move(open)); }
   OpenPublish* find(std::uint64_t number);  // Returns null if it is no longer kept.
-  std::deque<OpenPublish>& all() { return open_; }
+  BlockDeque<OpenPublish, 32>& all() { return open_; }
   std::size_t size() const { return open_.size(); }
   // Call after add(). The bytes count until that publish is complete.
   void charge_newest(std::size_t bytes) {
@@ -58,7 +59,7 @@ class OpenPublishes {
 
   const ShardSettings& settings_;
   ShardOutput& output_;
-  std::deque<OpenPublish> open_;
+  BlockDeque<OpenPublish, 32> open_;
   std::uint64_t base_;  // The number of open_[0]. No answer to an earlier run can match one.
   std::size_t grown_bytes_ = 0;  // The sum over the publishes that have parts.
   HeardFailures heard_;

@@ -183,8 +183,7 @@ std::span<hop::StreamAppend> RuleEngine::ask_all(std::span<const std::size_t> pl
   if (!notices.empty())
     appends_.insert(appends_.begin(), std::move_iterator{notices.rbegin()},
                     std::move_iterator{notices.rend()});
-  if (settings_.cluster.is_replicated && settings_.cluster.supports(Feature::joined_reports))
-    join_reports(appends_);
+  if (settings_.cluster.supports(Feature::joined_reports)) join_reports(appends_);
   return finish();
 }
 

@@ -3,6 +3,7 @@
 // A report joins only the record of its own message and key, and arrives as it was.
 #include "broker/session/hop/joined_report.hpp"
 
+#include <algorithm>
 #include <catch2/catch.hpp>
 
 #include "broker/session/hop/state_request.hpp"
@@ -22,6 +23,9 @@ TEST_CASE("A report travels with its record", "[hop]") {
                       append_to(state_stream, "car", message)};
   Bytes expected, sent, taken;
   encode_fields(appends.back(), expected);
+  SECTION("the record comes first") {}
+  SECTION("the report comes first, as with the packaged rules") { std::ranges::reverse(appends); }
+  SECTION("each rule has decoded the payload") { appends[1].message = storage::Message::make({}); }
   join_reports(appends);
   REQUIRE(appends.size() == 1);
   encode_fields(appends.front(), sent);
@@ -38,9 +42,12 @@ TEST_CASE("Other appends stay apart", "[hop]") {
   hop::StreamAppend record = append_to("telemetry", "car", message);
   hop::StreamAppend report = append_to(state_stream, "car", message);
   SECTION("another key") { report.key = "van"; }
-  SECTION("a selection") { report.message = storage::Message::make({}); }
+  SECTION("a selection") {
+    storage::MessageView selected;
+    selected.payload = "{}";
+    report.message = storage::Message::make(selected);
+  }
   SECTION("a request") { report.note_text.clear(); }
-  SECTION("the report comes first") { std::swap(record, report); }
   SECTION("two reports") { record.stream = state_stream; }
   SECTION("a dead letter") { record.note = static_cast<std::uint8_t>(StreamNote::wrong_type); }
   std::vector appends{record, report};

@@ -41,4 +41,27 @@ TEST_CASE("a lane move holds a client's messages behind those in flight", "[clus
   CHECK_FALSE(publishes.has_missed(client));
 }
 
+TEST_CASE("a publish is complete only after both halves of each joined hop", "[cluster]") {
+  ShardSettings settings;
+  settings.cluster.member = 1;
+  ShardOutput output;
+  ShardCounters counters;
+  OpenPublishes publishes{settings, output};
+  RemoteTargets remote;
+  DirectRouter router{settings, output, counters, publishes, remote};
+  const std::uint64_t number = publishes.next_number() | half_answer;
+  OpenPublish& open = publishes.add({});
+  std::vector<MemberNumber> answers{1, 1, 2, 2, 2, 2};
+  for (const int node : {1, 2, 2}) open.wait_for(place_of(static_cast<MemberNumber>(node), 0), 1);
+  for (int order = GENERATE(range(0, 15)); order != 0; --order)
+    std::ranges::next_permutation(answers);
+
+  NoClients live;
+  for (const MemberNumber node : answers) {
+    REQUIRE(router.on(hop::Committed{number, 0, {}, place_of(node, 0)}) == &open);
+    publishes.settle(open, live);
+  }
+  CHECK(publishes.size() == 0);
+}
+
 }  // namespace naru::broker::direct_router_test
