@@ -144,9 +144,9 @@ LONG=(
   "kubernetes      | build-release kubernetes"
 )
 
-# These end a stage that hangs. They are no targets: a slow machine must pass too.
-GATE_STAGE_LIMIT=2700
-LONG_STAGE_LIMIT=14400
+# A stage hangs if its log has not grown for this many seconds. Its total time has no limit.
+GATE_SILENCE_LIMIT=2700
+LONG_SILENCE_LIMIT=14400
 
 PYTHON=/usr/bin/python3  # The interpreter that Debian's packages belong to.
 LOGS=build/test-logs
@@ -169,22 +169,17 @@ look_up() {
 
 clock() { printf '%d:%02d' $(($1 / 60)) $(($1 % 60)); }
 
-stage_limit() {
-  if [ "$1" = soak ]; then
-    echo $((NARU_SOAK_MINUTES * 60 + GATE_STAGE_LIMIT))
-  else
-    by_mode $GATE_STAGE_LIMIT $LONG_STAGE_LIMIT
-  fi
-}
-
 # Runs one stage and prints a line of its log every half minute. However the stage or this script
 # ends, supervise.py leaves no broker or compiler behind.
 run_stage() {
-  local stage=$1 name=${1//[:\/]/-} limit begin=$SECONDS printed=$SECONDS code
-  limit=$(stage_limit "$stage")
+  local stage=$1 name=${1//[:\/]/-} begin=$SECONDS printed=$SECONDS grown=$SECONDS
+  local limit size last_size=0 has_hung=0 code
+  limit=$(by_mode $GATE_SILENCE_LIMIT $LONG_SILENCE_LIMIT)
   printf '%s  %s: %s\n' "$(clock $SECONDS)" "$stage" "$(look_up "${stage%:*}" "${STAGES[@]}")"
   rm -f "$LOGS/$name.counts"
-  NARU_STAGE=$name "$PYTHON" test/runner/supervise.py timeout --kill-after=15 "$limit" \
+  # With 0, timeout sets no limit. It passes a signal to the whole stage, and gives SIGINT back its
+  # default action, which bash takes from a background job.
+  NARU_STAGE=$name "$PYTHON" test/runner/supervise.py timeout --kill-after=15 0 \
     "$SELF" --stage "$stage" > "$LOGS/$name.log" 2>&1 < /dev/null &
   current=$!
   while kill -0 "$current" 2> /dev/null; do
@@ -193,24 +188,30 @@ run_stage() {
       printed=$SECONDS
       printf '    %s  %s\n' "$(clock $((SECONDS - begin)))" \
         "$(tail -n 1 "$LOGS/$name.log" | tr '\r' '\n' | tail -n 1 | cut -c 1-90)"
+      size=$(stat -c %s "$LOGS/$name.log")
+      [ "$size" -eq "$last_size" ] || last_size=$size grown=$SECONDS
+      if [ $((SECONDS - grown)) -ge "$limit" ]; then
+        has_hung=1
+        kill "$current"
+      fi
     fi
   done
   wait "$current"
   code=$?
   current=
-  report_stage "$name" "$code" "$limit" $((SECONDS - begin))
+  report_stage "$name" "$code" $((has_hung * limit)) $((SECONDS - begin))
 }
 
 # Fails if the stage has failed, or with --ci if it has skipped a test.
 report_stage() {
-  local name=$1 code=$2 limit=$3 seconds=$4 p=0 f=0 s=0 verdict=ok
+  local name=$1 code=$2 silence=$3 seconds=$4 p=0 f=0 s=0 verdict=ok
   if [ -f "$LOGS/$name.counts" ]; then
     read -r p f s < <(awk '{p += $1; f += $2; s += $3} END {print p, f, s}' "$LOGS/$name.counts")
   elif [ "$code" -eq 0 ]; then
     p=1
   fi
-  if [ "$code" -eq 124 ] || [ "$code" -eq 137 ]; then
-    verdict="FAILED: over its limit of $limit s"
+  if [ "$silence" -ne 0 ]; then
+    verdict="FAILED: no output for $silence s"
   elif [ "$code" -ne 0 ] || [ "$f" -ne 0 ]; then
     verdict=FAILED
   elif [ "$s" -ne 0 ] && [ $forbids_skips -eq 1 ]; then
@@ -280,7 +281,7 @@ while [ $# -gt 0 ]; do
     --install) plan=install ;;
     --no-install) install=0 ;;
     --list) list; exit 0 ;;
-    --stage)  # run_stage starts this script again, so that a time limit can end the stage.
+    --stage)  # run_stage starts this script again, so that it can end a stage that hangs.
       IFS=:/ read -r name part parts <<< "$2"
       "stage_${name//-/_}" ${part:+"$part" "$parts"}
       exit
