@@ -18,7 +18,6 @@ set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 bin=$root/build/release/bin
-preset=${NARU_PRESET:-release}  # The tests choose `test`, which adds -Werror.
 step=0
 steps=8
 
@@ -146,12 +145,12 @@ say_build_time() {
 }
 
 build() {
-  (cd "$root" && cmake --preset "$preset" -Wno-dev) > "$data/configure.log" 2>&1 || {
+  (cd "$root" && cmake --preset release -Wno-dev) > "$data/configure.log" 2>&1 || {
     tail -n 20 "$data/configure.log"
     die "the build could not be configured"
   }
   say_build_time
-  (cd "$root" && cmake --build --preset "$preset" --parallel "$(build_jobs)" --target narud naru) ||
+  (cd "$root" && cmake --build --preset release --parallel "$(build_jobs)" --target narud naru) ||
     die "the build failed"
 }
 
@@ -436,7 +435,7 @@ socket=$data/naru.sock
 
 next_step "Packages"
 install_packages
-next_step "Build (preset $preset)"
+next_step "Build"
 build
 next_step "Broker"
 start_broker

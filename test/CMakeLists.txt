@@ -101,8 +101,8 @@ set_target_properties(naru_call_counter PROPERTIES PREFIX ""
                       LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 
 # One libFuzzer target for each *_fuzz.cpp.
+file(GLOB FUZZ_SOURCES CONFIGURE_DEPENDS fuzz/*_fuzz.cpp)
 if(NARU_FUZZ)
-  file(GLOB FUZZ_SOURCES CONFIGURE_DEPENDS fuzz/*_fuzz.cpp)
   add_custom_target(naru_fuzz)
   foreach(source IN LISTS FUZZ_SOURCES)
     get_filename_component(name ${source} NAME_WE)
@@ -127,4 +127,8 @@ if(NARU_FUZZ)
   target_link_libraries(erasure_fuzz PRIVATE broker_fleet_erasure)
   target_link_libraries(saved_file_fuzz PRIVATE broker_fleet_device)
   target_sources(mosquitto_db_fuzz PRIVATE ../tools/naru/import/mosquitto_db.cpp)
+else()
+  # CI compiles the targets without libFuzzer, so that a changed interface cannot break them unseen.
+  add_library(naru_fuzz_objects OBJECT EXCLUDE_FROM_ALL ${FUZZ_SOURCES})
+  target_compile_options(naru_fuzz_objects PRIVATE -O0)
 endif()

@@ -1,19 +1,19 @@
 #!/usr/bin/env bash
 # test/run.sh: installs what the tests need, builds, runs the tests and counts them.
 #
-#   test/run.sh [--ci | --quick] [--only STAGE,...] [--no-install]
-#   test/run.sh --long [GROUP,...] [--only STAGE,...] [--no-install]
+#   test/run.sh [--ci | --quick] [--only STAGE,...] [--install | --no-install]
+#   test/run.sh --long [GROUP,...] [--only STAGE,...] [--install | --no-install]
 #   test/run.sh --soak [MINUTES]
-#   test/run.sh --install | --list
+#   test/run.sh --list
 #
-#   (nothing)     the gate; it stops at the first stage that fails
-#   --ci          the gate, and a skipped test fails it
+#   (nothing)     build and test the product; it stops at the first stage that fails
+#   --ci          the gate: also the linters, -Werror and ASan, and a skipped test fails it
 #   --quick       the gate's source checks, release build, unit tests and system tests
 #   --long        these groups of long tests, or all of them
 #   --only        only these stages, in the gate's size or with --long in their full size
 #   --soak        half load for an hour or for MINUTES: nothing may grow or be lost
 #   --no-install  do not install packages
-#   --install     only install the packages of the gate
+#   --install     only install the packages that the run needs
 #   --list        list the stages and groups
 #
 # The log of each stage is in build/test-logs. Exits with status 0 only if nothing failed.
@@ -26,7 +26,8 @@ STAGES=(
   "format            | clang-format of every C++ file"
   "lint              | clang-tidy, ruff, mypy and shellcheck of new files"
   "dashboard         | Prettier, tsc and ESLint; the committed bundle matches its source"
-  "build-release     | the release build, with -Werror"
+  "build-release     | the release build; with --ci, a warning is an error"
+  "fuzz-targets      | the fuzz targets compile"
   "unit              | unit tests"
   "simulator         | one node's cores, from seeds"
   "cluster-simulator | the cores of several nodes, whose links break"
@@ -72,7 +73,7 @@ STAGES=(
   "pi-arm64          | the arm64 build, with unit tests and messages under qemu-user"
   "pi-armhf          | the same for armhf"
   "pi                | both of them"
-  "debian13-tools    | test/run.sh --install in a new Debian 13 chroot; the installed tools start"
+  "debian13-tools    | the gate's packages in a new Debian 13 chroot; the installed tools start"
   "debian13-install  | deploy/run.sh --once and the package in a new Debian 13 chroot"
   "debian13-gate     | the gate in that chroot"
   "debian13-kafka    | Kafka's edge cases with that chroot's librdkafka"
@@ -82,10 +83,13 @@ STAGES=(
   "soak              | half load, with one line of figures a minute"
 )
 
-QUICK="tidy format lint dashboard build-release unit system"
-GATE="tidy format lint dashboard build-release unit simulator cluster-simulator replica-simulator
-      operator-simulator planted-faults system browser deployment kill-loop power-loop kafka sinks
-      faults demo build-asan system-asan whole-fleet-asan"
+SOURCE_CHECKS="tidy format lint dashboard"
+PRODUCT_TESTS="unit simulator cluster-simulator replica-simulator operator-simulator planted-faults
+               system browser deployment kill-loop power-loop kafka sinks faults demo"
+QUICK="$SOURCE_CHECKS build-release unit system"
+DEFAULT="build-release $PRODUCT_TESTS"
+GATE="$SOURCE_CHECKS build-release fuzz-targets $PRODUCT_TESTS
+      build-asan system-asan whole-fleet-asan"
 
 # The groups of --long: name | stages. NAME:K/N is the Kth of N parts of a stage.
 LONG=(
@@ -214,7 +218,7 @@ report_stage() {
     verdict="FAILED: no output for $silence s"
   elif [ "$code" -ne 0 ] || [ "$f" -ne 0 ]; then
     verdict=FAILED
-  elif [ "$s" -ne 0 ] && [ $forbids_skips -eq 1 ]; then
+  elif [ "$s" -ne 0 ] && [ "$NARU_IS_CI" -eq 1 ]; then
     verdict="FAILED: tests were skipped"
   fi
   [ "$verdict" = ok ] || [ "$f" -ne 0 ] || f=1
@@ -252,9 +256,22 @@ interrupt() {
 }
 
 list() {
-  printf '%s\n' "Stages:" "${STAGES[@]/#/  }" "" "The gate:"
+  printf '%s\n' "Stages:" "${STAGES[@]/#/  }" "" "Without an option:"
+  echo $DEFAULT | fold -s -w 96 | sed 's/^/  /; s/ $//'
+  printf '%s\n' "" "The gate (--ci):"
   echo $GATE | fold -s -w 96 | sed 's/^/  /; s/ $//'
   printf '%s\n' "" "Groups of --long:" "${LONG[@]/#/  }"
+}
+
+# Only a stage that is not among the default ones needs the linters and the other tools.
+install_packages() {
+  local stages stage
+  install_for_product_tests || return 1
+  for stages in "${lists[@]}"; do
+    for stage in $stages; do
+      [[ " $DEFAULT " == *[[:space:]]"$stage"[[:space:]]* ]] || { install_tools; return; }
+    done
+  done
 }
 
 unknown() {
@@ -263,11 +280,11 @@ unknown() {
 }
 
 export PYTHONDONTWRITEBYTECODE=1 NARU_SOAK_MINUTES=${NARU_SOAK_MINUTES:-60}
-plan=gate groups='' only='' install=1 forbids_skips=0
+plan=default groups='' only='' install=first is_ci=0
 current='' passed=0 failed=0 skipped=0 summary=()
 while [ $# -gt 0 ]; do
   case $1 in
-    --ci) plan=gate forbids_skips=1 ;;
+    --ci) plan=gate is_ci=1 ;;
     --quick) plan=quick ;;
     --long)
       plan=long
@@ -278,8 +295,8 @@ while [ $# -gt 0 ]; do
       if [[ ${2:-} =~ ^[1-9][0-9]*$ ]]; then NARU_SOAK_MINUTES=$2; shift; fi
       ;;
     --only) only=,${2:?--only needs the names of stages},; shift ;;
-    --install) plan=install ;;
-    --no-install) install=0 ;;
+    --install) install=only ;;
+    --no-install) install=never ;;
     --list) list; exit 0 ;;
     --stage)  # run_stage starts this script again, so that it can end a stage that hangs.
       IFS=:/ read -r name part parts <<< "$2"
@@ -290,7 +307,7 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
-export NARU_TEST_MODE=gate
+export NARU_TEST_MODE=gate NARU_IS_CI=$is_ci
 [ "$plan" != long ] || NARU_TEST_MODE=long
 
 lists=()  # Of stages. A failure ends its own list only.
@@ -299,6 +316,7 @@ if [ -n "$only" ]; then
   lists=("$(for row in "${STAGES[@]}"; do [[ $only != *",${row%% *},"* ]] || echo "${row%% *}"; done)")
 else
   case $plan in
+    default) lists=("$DEFAULT") ;;
     gate) lists=("$GATE") ;;
     quick) lists=("$QUICK") ;;
     soak) lists=("build-release soak") ;;
@@ -313,11 +331,11 @@ fi
 
 mkdir -p "$LOGS"
 trap interrupt HUP INT TERM
-if [ $install -eq 1 ] && ! install_everything; then
+if [ $install != never ] && ! install_packages; then
   echo "packages could not be installed; see the newest log in $LOGS"
   exit 1
 fi
-[ "$plan" != install ] || exit 0
+[ $install != only ] || exit 0
 SECONDS=0
 for stages in "${lists[@]}"; do run_stages "$stages"; done
 finish

@@ -7,9 +7,10 @@ source deploy/packages.sh
 
 as_root() { if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo "$@"; fi; }
 
+# install_debian_packages LIST...
 install_debian_packages() {
   local service missing
-  mapfile -t missing < <(missing_packages deploy/packages.txt test/packages.txt | sort -u)
+  mapfile -t missing < <(missing_packages "$@" | sort -u)
   if command -v npm > /dev/null; then  # The nodejs package of Node's makers contains it.
     mapfile -t missing < <(printf '%s\n' "${missing[@]}" | grep -vxE 'npm|')
   fi
@@ -101,14 +102,19 @@ install_aws_sdks() {
     install_maven_packages test/system/aws_iot/pom.xml build/aws_iot_java
 }
 
-install_everything() {
-  install_debian_packages && install_node_modules && install_linearizability_checker &&
+install_for_product_tests() {
+  install_debian_packages deploy/packages.txt test/packages.txt &&
+    install_node_modules && install_linearizability_checker &&
     install_python_packages test/system/requirements.txt build/python --no-deps &&
     install_python_packages test/system/api/requirements.txt build/schemathesis --no-deps &&
     install_python_packages test/system/containers/requirements.txt build/kubernetes --no-deps &&
     tools/dashboard install > "$LOGS/npm.log" 2>&1 && install_deployment_tools &&
-    install_python_packages tools/requirements.txt build/linters && install_kafka build/kafka &&
-    install_sink_servers && install_aws_sdks &&
+    install_kafka build/kafka && install_sink_servers && install_aws_sdks &&
     install_python_packages test/system/lorawan/requirements.txt build/lorawan --no-deps \
       --no-binary chirpstack-api
+}
+
+install_tools() {
+  install_debian_packages test/tool_packages.txt &&
+    install_python_packages tools/requirements.txt build/linters
 }

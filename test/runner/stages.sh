@@ -69,7 +69,12 @@ stage_dashboard() { tools/dashboard check; }
 
 # ---- unit tests and simulation
 
-stage_build_release() { build test; }
+# deploy/run.sh has compiled the product already. Only CI adds -Werror, which compiles it again.
+build_release() { build "$([ "$NARU_IS_CI" -eq 1 ] && echo test || echo release)" "$@"; }
+
+stage_build_release() { build_release; }
+
+stage_fuzz_targets() { build_release naru_fuzz_objects; }
 
 stage_unit() { needs $RELEASE/naru_unit && run_catch2 "$JOBS" $RELEASE/naru_unit; }
 
@@ -239,7 +244,7 @@ stage_proxy_faults() { NARU_NETWORK=proxy network_faults "$JOBS" "$@"; }
 
 stage_demo() {
   rm -rf "$LOGS/demo-var" "$LOGS/demo-cluster"
-  NARU_PRESET="test" deploy/run.sh --once "$LOGS/demo-var" &&
+  deploy/run.sh --once "$LOGS/demo-var" &&
     deploy/cluster.sh --once 3 "$LOGS/demo-cluster"
 }
 
@@ -343,10 +348,10 @@ stage_instructions() {
   needs $RELEASE/narud && run_counting "$PYTHON" test/bench/instructions.py --check
 }
 
-stage_counts() { build test naru_call_counter && run_counting "$PYTHON" test/bench/counts.py; }
+stage_counts() { build_release naru_call_counter && run_counting "$PYTHON" test/bench/counts.py; }
 
 stage_core_bench() {
-  build test naru_core_bench naru_rule_bench naru_stream_store &&
+  build_release naru_core_bench naru_rule_bench naru_stream_store &&
     $RELEASE/naru_core_bench --benchmark_min_time=0.05 &&
     $RELEASE/naru_rule_bench --benchmark_min_time=0.05
 }
@@ -375,17 +380,17 @@ in_debian13() { as_root test/runner/debian13.sh "$@"; }
 # A second installation must find nothing to do.
 stage_debian13_tools() {
   local again
-  in_debian13 --fresh test/run.sh --install && again=$(in_debian13 test/run.sh --install) || return 1
+  in_debian13 --fresh test/run.sh --ci --install &&
+    again=$(in_debian13 test/run.sh --ci --install) || return 1
   [ -z "$again" ] || { echo "the second run was not idle: $again"; return 1; }
   in_debian13 build/conda/bin/helm version && in_debian13 build/conda/bin/docker-compose version &&
     in_debian13 build/minio/bin/minio --version &&
     in_debian13 "$PYTHON" -B -m pytest -qq -p no:cacheprovider --collect-only test/system
 }
 
-# Starts from a bare system. The preset `test` is the user's build with -Werror, which the next
-# stages use again.
+# Starts from a bare system.
 stage_debian13_install() {
-  in_debian13 --fresh env NARU_PRESET=test deploy/run.sh --once /tmp/naru-demo &&
+  in_debian13 --fresh deploy/run.sh --once /tmp/naru-demo &&
     in_debian13 deploy/deb/build.sh
 }
 
