@@ -64,6 +64,7 @@ resources:
 shards: 2  # Threads that serve connections. Match it to the processors that a pod can use.
 
 # What to do if the pods cannot be spread evenly: DoNotSchedule or ScheduleAnyway.
+# With fewer than three hosts, only ScheduleAnyway starts all pods, and one host then has a majority.
 spread:
   zones: ScheduleAnyway
   hosts: DoNotSchedule

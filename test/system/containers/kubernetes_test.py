@@ -1,6 +1,7 @@
 """The Helm chart and the commands of kubernetes.md, against a real control plane."""
 import contextlib
 import json
+from collections import Counter
 
 import pytest
 
@@ -75,3 +76,28 @@ def test_values_reach_the_pods_and_an_upgrade_keeps_the_key(plane):
     assert plane.get("secret/naru-cluster")["data"] == key
     assert plane.get("service/naru")["spec"]["ipFamilyPolicy"] == "PreferDualStack"
     assert "Forbidden" in plane.run(upgrade + "storage.size=30Gi", check=False).stderr
+
+
+@pytest.mark.parametrize("hosts, values, pods_by_host", [
+    (2, "replicas=3", [1, 1]),
+    (1, "spread.hosts=ScheduleAnyway", [3]),
+    (3, "replicas=5", [1, 2, 2])])
+@pytest.mark.parametrize("has_tainted_host", [False, True])
+def test_a_majority_shares_a_host_only_on_request(plane, hosts, values, pods_by_host,
+                                                  has_tainted_host):
+    for number in range(hosts):
+        plane.add_host(f"worker-{number}")
+    if has_tainted_host:
+        plane.add_host("control")
+        plane.run("kubectl taint node control node-role.kubernetes.io/control-plane:NoSchedule")
+    plane.start_scheduler()
+    plane.run(f"helm install naru deploy/helm/naru --set {values}")
+    replicas = plane.get("statefulset/naru")["spec"]["replicas"]
+
+    def decided_pods():
+        pods = [pod for pod in plane.get("pods")["items"] if "conditions" in pod["status"]]
+        return len(pods) == replicas and pods
+
+    pods = wait_until(decided_pods, 120, "the scheduler's decisions")
+    placed = Counter(pod["spec"]["nodeName"] for pod in pods if "nodeName" in pod["spec"])
+    assert sorted(placed.values()) == pods_by_host

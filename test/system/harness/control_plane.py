@@ -1,4 +1,4 @@
-"""A real etcd, kube-apiserver and StatefulSet controller, and a stand-in for the kubelet.
+"""A real etcd, API server, scheduler and StatefulSet controller, and a stand-in for the kubelet.
 
 The servers listen on the loopback address of a network namespace, so their ports are free.
 """
@@ -46,6 +46,23 @@ class ControlPlane:
                    "--secure-port 0 --leader-elect=false --controllers statefulset,serviceaccount")
         self.run(f"kubectl create namespace {NAMESPACE} && kubectl label namespace {NAMESPACE} "
                  "pod-security.kubernetes.io/enforce=restricted")
+
+    def add_host(self, name):
+        self.run("kubectl create -f -", input=json.dumps({
+            "apiVersion": "v1", "kind": "Node",
+            "metadata": {"name": name, "labels": {"kubernetes.io/hostname": name}},
+            "status": {"capacity": {"cpu": "8", "memory": "32Gi", "pods": "110"}}}))
+        self.run(f"kubectl taint node {name} node.kubernetes.io/not-ready-")
+
+    def start_scheduler(self):
+        """The scheduler ignores volumes, because nothing provisions them."""
+        ignored = ["VolumeBinding", "VolumeZone", "VolumeRestrictions", "NodeVolumeLimits"]
+        plugins = {"multiPoint": {"disabled": [{"name": name} for name in ignored]}}
+        (self.directory / "scheduler.json").write_text(json.dumps({
+            "apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration",
+            "clientConnection": {"kubeconfig": "kubeconfig"},
+            "leaderElection": {"leaderElect": False}, "profiles": [{"plugins": plugins}]}))
+        self.spawn("scheduler.log", "exec kube-scheduler --config scheduler.json --secure-port 0")
 
     def spawn(self, log_name, script):
         with open(self.directory / log_name, "wb") as log:

@@ -45,11 +45,16 @@ spec:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: {{ .Values.spread.zones }}
+          nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: {{- include "naru.selector" . | nindent 14 }}
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
           whenUnsatisfiable: {{ .Values.spread.hosts }}
+          nodeTaintsPolicy: Honor  # A host that takes no pod must not count as the emptiest.
+          {{- if eq .Values.spread.hosts "DoNotSchedule" }}
+          minDomains: 3  # On fewer hosts, a majority would share one.
+          {{- end }}
           labelSelector:
             matchLabels: {{- include "naru.selector" . | nindent 14 }}
       containers:
