@@ -18,7 +18,7 @@ namespace naru::broker {
 class DeviceRows {
  public:
   explicit DeviceRows(LaneContext& context)
-      : context_(context), added_(context.leading), changes_(context, *this) {}
+      : context_(context), added_(context.leading), changes_(context) {}
 
   // Each returns null if there is no such row. A later write invalidates the pointer.
   const Bytes* latest(const LaneState& lane, DeviceRowName name) const;

@@ -31,7 +31,8 @@ void StateChangeLog::compact_step(LaneState& lane, Compaction& compaction, UnitD
   auto next = devices.lower_bound(compaction.next_device);
   for (; next != devices.end() && bytes < settings_.state_log_bytes; ++next) {
     if (!next->second.has_changes) continue;
-    const Bytes* const state = rows_.latest(lane, {DeviceRowKind::state, next->first});
+    const Bytes* const state =
+        DeviceRows::latest(lane, next->second, {DeviceRowKind::state, next->first});
     if (state == nullptr) continue;
     record.states.push_back({next->first, *state});
     bytes += state->size();

@@ -11,12 +11,10 @@
 
 namespace naru::broker {
 
-class DeviceRows;
-
 class StateChangeLog {
  public:
-  StateChangeLog(LaneContext& context, const DeviceRows& rows)
-      : settings_(context.settings), units_(context.units), rows_(rows), lanes_(context.leading) {}
+  explicit StateChangeLog(LaneContext& context)
+      : settings_(context.settings), units_(context.units), lanes_(context.leading) {}
 
   // REQUIRES: DeviceRows::latest() has the change.
   void add(LaneState& lane, const storage::StateChange& change, UnitDraft& unit);
@@ -44,7 +42,6 @@ class StateChangeLog {
 
   const ShardSettings& settings_;
   LaneUnits& units_;
-  const DeviceRows& rows_;
   LaneLocal<Lane> lanes_;
 };
 

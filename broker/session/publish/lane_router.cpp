@@ -9,16 +9,17 @@ namespace naru::broker {
 
 OpenPublish* LaneRouter::on(const hop::Committed& committed) {
   OpenPublish* const open = open_.find(committed.number & ~half_answer);
+  if (open == nullptr) return nullptr;
   const MemberNumber node = member_of(committed.by);
-  const bool is_far = node != settings_.cluster.member;
+  OpenPublish::FarPart* const part = open->find_unanswered(node);
   // The loss of a node has settled its parts already.
-  if (open == nullptr || (is_far && !open->awaits(node))) return nullptr;
+  if (part == nullptr && node != settings_.cluster.member) return nullptr;
   // Any two halves of a node make one answer.
   if ((committed.number & half_answer) != 0 && std::erase(open->half_answered, node) == 0) {
     open->half_answered.push_back(node);
     ++open->parts;  // This answer settles one part, and the other half is still open.
-  } else if (is_far) {
-    open->answered_by(node);
+  } else if (part != nullptr) {
+    part->answered = true;
   }
   return open;
 }

@@ -25,8 +25,6 @@ struct OpenPublish {
     bool is_live = false;  // Nothing of it is stored there, so losing the node fails no publish.
     // The message for that node's clean sessions, or with QoS 0 a MissedReport. Null: neither.
     storage::MessageRef live{};
-
-    bool is_open_at(MemberNumber member) const { return node == member && !answered; }
   };
 
   Waiter waiter;
@@ -47,18 +45,16 @@ struct OpenPublish {
     ++parts;
     if (member_of(place) != self) far.push_back({member_of(place), {}, false, 0});
   }
-  void answered_by(MemberNumber node) {  // REQUIRES: awaits(node).
-    std::ranges::find_if(far, [&](const FarPart& each) {
-      return each.is_open_at(node);
-    })->answered = true;
-  }
-  bool awaits(MemberNumber node) const {
-    return std::ranges::any_of(far, [&](const FarPart& each) { return each.is_open_at(node); });
+  // Returns null if the node has answered all its parts.
+  FarPart* find_unanswered(MemberNumber node) {
+    const auto found = std::ranges::find_if(
+        far, [&](const FarPart& each) { return each.node == node && !each.answered; });
+    return found != far.end() ? &*found : nullptr;
   }
   // None where it has answered all.
   std::vector<FarPart> take_parts_of(MemberNumber node) {
     std::vector<FarPart> taken;
-    if (!awaits(node)) return taken;
+    if (find_unanswered(node) == nullptr) return taken;
     const auto others =
         std::ranges::stable_partition(far, [&](const FarPart& each) { return each.node != node; });
     taken.assign(std::move_iterator{others.begin()}, std::move_iterator{others.end()});
