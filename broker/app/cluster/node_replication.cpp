@@ -54,7 +54,6 @@ void NodeReplication::stop() {
 void NodeReplication::start(Cluster cluster, const cluster::Directory& directory) {
   cluster_ = std::move(cluster);
   frames_ = std::make_unique<FrameLinks>(cluster_.frames);
-  clients_.majority_at = now();
   std::random_device device;
   const Rng rng{std::uint64_t{device()} << 32 | device()};
   core_ = std::make_unique<Replication>(std::move(recovery_), *store_.kv, directory, rng);
@@ -82,8 +81,7 @@ void NodeReplication::post(std::function<void()> work) {
 void NodeReplication::tick(DiskRoom room) {
   core_->set_shortage(is_unfit_ || !room.ledger ? 3 : !room.sessions ? 2 : !room.streams ? 1 : 0);
   frames_->send_queued();
-  if (core().tick() || !clients_.are_accepted) return follow_status();
-  clients_.majority_at = now();
+  if (core().tick() || !clients_.are_accepted || clients_.minority_since) follow_status();
 }
 
 void NodeReplication::close_frames(MemberNumber peer) {
@@ -229,8 +227,9 @@ void NodeReplication::follow_status() {
 }
 
 void NodeReplication::steer_clients(const ReplicationStatus& status) {
-  if (status.has_majority) clients_.majority_at = now();
-  const bool is_isolated = now() - clients_.majority_at > minority_grace || status.yields_to != 0;
+  std::optional<Instant>& since = clients_.minority_since;
+  since = status.has_majority ? std::nullopt : std::optional{since.value_or(now())};
+  const bool is_isolated = (since && now() - *since > minority_grace) || status.yields_to != 0;
   {
     const std::lock_guard lock{mutex_};
     shared_.is_isolated = is_isolated;

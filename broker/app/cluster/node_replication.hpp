@@ -100,7 +100,7 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
   struct Clients {
     LaneCarrier* carrier = nullptr;
     bool are_accepted = true;
-    Instant majority_at;  // When this node last reached a majority.
+    std::optional<Instant> minority_since;  // Empty while this node reaches a majority.
   };
   // For other threads.
   struct Shared {
