@@ -125,7 +125,8 @@ LaneVisitor name_finder(Bytes pattern, const Bytes& condition_text) {
   return [pattern = std::move(pattern), expected = Expected{condition_text}](
              ShardCore& /*core*/, LaneState& lane, Json& answer) {
     const DeviceTable& table = lane.devices();
-    if (!table.devices().empty()) answer["has_devices"] = true;
+    if (std::ranges::any_of(table.devices() | std::views::values, &DeviceSlot::has_rows))
+      answer["has_devices"] = true;
     std::set<std::size_t> places;
     for (const auto& [id, device] : table.devices()) {
       if (places.size() == expected.places()) break;
