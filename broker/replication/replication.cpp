@@ -270,6 +270,7 @@ ReplicationCounts Replication::counts() const {
 ReplicationStatus Replication::status() const {
   ReplicationStatus status;
   status.has_majority = has_majority();
+  status.awaits_handover = steering_.awaits_handover(directory_);
   status.is_draining = controller_.is_draining();
   status.moves_pending = controller_.moves_pending();
   status.is_witness = settings().is_witness;

@@ -18,7 +18,7 @@ from command_devices import UNLOCK, take_commands
 from http_api import client_of, with_api
 from narud_server import DEFAULT_SECTIONS, Server, naru_binary, wait_until
 from raw_mqtt import V5, Client, Kind, connect_packet, keep
-from replicated_cluster import ReplicatedCluster, await_balance
+from replicated_cluster import ReplicatedCluster, await_settled
 from replication import row, run_parts, sleep
 
 SETTINGS = with_api("max_api_request_rate 0")
@@ -29,7 +29,7 @@ SECTIONS = (DEFAULT_SECTIONS +
 @contextlib.contextmanager
 def three_api_nodes():
     with contextlib.closing(ReplicatedCluster(3, SETTINGS, SECTIONS)) as cluster:
-        await_balance(cluster.start().nodes)
+        await_settled(cluster.start().nodes)
         yield cluster.nodes
 
 

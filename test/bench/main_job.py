@@ -29,7 +29,7 @@ from kafka_server import Kafka
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, Server, wait_until
 from nats_cluster import three_nats_nodes
 from raw_mqtt import V311
-from replicated_cluster import ReplicatedCluster, await_balance
+from replicated_cluster import ReplicatedCluster, await_settled
 from replication import row, sleep
 
 RULES = f"{DEFAULT_SECTIONS}\n{STATE_RULE}"
@@ -68,7 +68,7 @@ def settings_of(lines):
 @contextlib.contextmanager
 def start_three(settings, sections=RULES):
     with contextlib.closing(ReplicatedCluster(3, settings, sections)) as cluster:
-        await_balance(await_format(cluster.start().nodes))
+        await_settled(cluster.start().nodes)
         yield cluster.nodes
 
 

@@ -26,7 +26,7 @@ from narud_server import DEFAULT_SECTIONS, Server, naru_binary, wait_until
 from nats_cluster import three_nats_nodes
 from node_usage import written_bytes
 from raw_mqtt import V5, V311, Client, Kind, connect_packet, keep, subscribe_packet
-from replicated_cluster import ReplicatedCluster, await_balance, await_green, wipe
+from replicated_cluster import ReplicatedCluster, await_settled, wipe
 
 STREAM = "stream bench\n\nrule bench\nfrom bench/#\nto bench\nkey ${topic}\n"
 
@@ -38,7 +38,7 @@ def row(what, figure, target):
 @contextlib.contextmanager
 def three_nodes(sections=DEFAULT_SECTIONS):
     with contextlib.closing(ReplicatedCluster(sections=sections)) as cluster:
-        await_balance(cluster.start().nodes)
+        await_settled(cluster.start().nodes)
         yield cluster.nodes
 
 
@@ -150,7 +150,7 @@ def measure_failover(small):
         for what, fail, repair, target in faults:
             times = []
             for _ in range(3):
-                await_balance(nodes)
+                await_settled(nodes)
                 leaders = [each["node"] for each in survivor.get("/v1/lanes")["lanes"]]
                 number = number_of(lost)
                 probes = {lane_of(name): name for name in names[:5_000]
@@ -181,7 +181,7 @@ def measure_refill(small):
         nodes[2].start()
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
             loaded = pool.submit(p99, nodes[0], 10)
-            await_green(nodes)
+            await_settled(nodes)
             seconds = time.monotonic() - begun
         row(f"Publishers' p99 in the first 10 s of a refill of {megabytes:,} MB, against before",
             f"{loaded.result():.0f} ms / {quiet:.0f} ms; the refill took {seconds:.0f} s",

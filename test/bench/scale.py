@@ -25,7 +25,7 @@ from fleet_load import ask, connect_cars, raise_file_limit
 from main_job import RULES, add_set_option, count_stored, settings_of, start_three
 from narud_server import wait_until
 from node_usage import memory_mib
-from replicated_cluster import await_balance, await_leaders, replication_of
+from replicated_cluster import await_settled, await_leaders, replication_of
 from replication import row, seconds_until_served
 
 FIELDS = 12
@@ -68,7 +68,7 @@ class ScaleRun:
                 each["lanes"] >= 256 // 3 for each in self.nodes[0].get("/v1/nodes")["nodes"])
 
         wait_until(is_balanced, self.options.timeout, "equal shares of leaders")
-        await_balance(self.nodes)
+        await_settled(self.nodes)
 
     def one_device_per_lane(self):
         return {lane_of(name): name for name in map("car-{}".format, range(self.devices)[:5_000])}

@@ -22,7 +22,7 @@ from device_ca import DeviceCa
 from mosquitto_tools import Tools
 from narud_server import ROOT
 from raft_node import single_broker
-from replicated_cluster import await_balance, settled_cluster
+from replicated_cluster import await_settled, settled_cluster
 from travellers import Travellers
 
 sys.path.append(str(ROOT / "build" / "python"))  # test/system/requirements.txt
@@ -119,7 +119,7 @@ def cluster(file_clusters, is_replicated, servers):
     shared = file_clusters(is_replicated)
     servers.extend(shared.nodes)
     if is_replicated:
-        await_balance(shared.nodes)  # An earlier test may have restarted a node.
+        await_settled(shared.nodes)  # An earlier test may have restarted a node.
     yield shared
     for node in shared.nodes:
         node.check_alive()

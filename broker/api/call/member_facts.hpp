@@ -40,6 +40,7 @@ struct MemberDetails {
   std::uint64_t wrong_routes = 0;  // Times that its routes for a peer were wrong.
   std::string other_cluster;       // The address of an expected member that is in another cluster.
   bool is_removed = false;         // It is about to stop.
+  bool is_paused = false;  // Publishes wait for a handover, or for a member's subscriptions.
 };
 
 struct MemberFacts {

@@ -63,6 +63,11 @@ std::string lanes_text(std::uint64_t count) {
   return std::to_string(count) + " of " + std::to_string(cluster::lane_count) + " lanes";
 }
 
+bool follows_plan(const ReplicationStatus& status) {
+  return status.are_roles_known && !status.awaits_handover &&
+         std::ranges::all_of(status.groups, &LaneStatus::is_complete);
+}
+
 }  // namespace
 
 ReplicaTally tally_replicas(const std::optional<ReplicationStatus>& status) {
@@ -98,25 +103,24 @@ std::string link_problem(const ReplicationStatus& status) {
 }
 
 std::string_view cluster_state(const std::vector<MemberFacts>& members,
-                               const std::optional<ReplicationStatus>& status) {
+                               const std::optional<ReplicationStatus>& status, bool is_changing) {
   const auto withholds_lanes = [](const MemberFacts& each) {
     return !each.is_reachable() && !each.lanes.empty();
   };
-  const bool lacks_member = !std::ranges::all_of(members, &MemberFacts::is_reachable);
-  if (!status)
-    return std::ranges::any_of(members, withholds_lanes) ? "outage"
-           : lacks_member                                ? "degraded"
-                                                         : "healthy";
-  if (!status->has_majority || status->has_outage) return "outage";
-  if (lacks_member) return "degraded";
-  if (tally_replicas(status).complete != cluster::lane_count) {
-    // Raft misses a member before its link is closed.
+  const bool has_outage = status ? !status->has_majority || status->has_outage
+                                 : std::ranges::any_of(members, withholds_lanes);
+  if (has_outage) return "outage";
+  if (!std::ranges::all_of(members, &MemberFacts::is_reachable)) return "degraded";
+  const bool is_paused =
+      std::ranges::any_of(members, &MemberDetails::is_paused, &MemberFacts::details);
+  if (is_paused || is_changing || (status && !follows_plan(*status))) {
+    // Raft and the leases miss a member before its link is closed.
     const bool has_suspect = std::ranges::any_of(members, [](const MemberFacts& each) {
       return each.state == "suspect" || each.state == "dead";
     });
     return has_suspect ? "degraded" : "rebalancing";
   }
-  return members.size() < cluster::lane_replicas ? "degraded" : "healthy";
+  return status && !replication_problems(*status).empty() ? "degraded" : "healthy";
 }
 
 std::vector<std::string> replication_problems(const ReplicationStatus& status) {

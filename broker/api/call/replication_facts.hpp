@@ -32,10 +32,11 @@ std::span<const MetricRow<ReplicaTally>> replica_rows();
 std::string minority_problem(const ReplicationStatus& status);
 // Returns an empty string unless this node has stepped aside because of a broken link.
 std::string link_problem(const ReplicationStatus& status);
-// Returns "healthy", "rebalancing" while all lanes serve and all members work but replicas are
-// being copied, "degraded" while all lanes serve without some member, or "outage".
+// Returns "healthy" once the cluster has settled, "rebalancing" while all members work but replicas
+// or leaders have yet to move, "degraded" while all lanes serve without some member, or "outage".
+// `is_changing` is set while an operator's lane moves or a rise of the format version are pending.
 std::string_view cluster_state(const std::vector<MemberFacts>& members,
-                               const std::optional<ReplicationStatus>& status);
+                               const std::optional<ReplicationStatus>& status, bool is_changing);
 std::vector<std::string> replication_problems(const ReplicationStatus& status);
 
 // Returns the number of lanes of which the member is a voter.

@@ -61,7 +61,9 @@ std::vector<std::uint16_t> list_format_holders(const FormatFacts& format,
 Json cluster_json(Control& control) {
   const std::vector<MemberFacts> members = control.members();
   const std::optional<ReplicationStatus> status = control.replication();
-  Json json{{"state", cluster_state(members, status)}, {"replicated", status.has_value()}};
+  const bool has_moves = control.lanes() != nullptr && control.lanes()->moving().waiting != 0;
+  Json json{{"state", cluster_state(members, status, has_moves || control.format().can_rise())},
+            {"replicated", status.has_value()}};
   if (!status) json["notice"] = unreplicated_notice;
   const auto self = std::ranges::find(members, "self", &MemberFacts::state);
   if (self != members.end()) json["clock_offset_ms"] = self->details.clock_offset.value_or(0);

@@ -41,7 +41,8 @@ std::vector<EnumSchema> enum_schemas() {
     {"CertificateState", "valid expired revoked", "Only a `valid` certificate can connect"},
     {"Health", "green red", "`red` while there are problems"},
     {"ClusterHealth", "healthy rebalancing degraded outage",
-     "`rebalancing`: replicas or leaders are moving. `degraded`: all lanes serve, but a member is "
+     "`healthy`: the cluster has settled. "
+"`rebalancing`: replicas or leaders have yet to move. `degraded`: all lanes serve, but a member is "
      "unreachable or there are too few. `outage`: some lanes do not serve."},
     {"MemberState", "self alive suspect dead left unknown",
      "`self` is the responding node. `unknown`: not heard from since that node started."},

@@ -168,6 +168,7 @@ void NodeCluster::note_facts() {
         one.feature_level_max = cluster::feature_level_max;
         one.details.wrong_routes = routes_.wrong_sums();
         one.details.is_removed = each.removed;
+        one.details.is_paused = !liveness_.is_started() || !states().view().knows_all;
         one.details.clock_offset = clock_.own_offset();
         one.details.other_cluster = finder_.other_cluster(clock_.now());
         one.serving = gossip_->membership().own().health.serving;

@@ -46,7 +46,7 @@ awaitable<void> FormatKeeper::advance(Control* control) {
     const FormatVersion agreed = cluster_->format_version();
     auto step = agreed > facts_.version ? mark_store(control, agreed) : ask_members(control);
     co_await std::move(step);
-    if (!can_rise() || !facts_.held_by.empty() || patience.over()) break;
+    if (!facts_.can_rise() || !facts_.held_by.empty() || patience.over()) break;
     auto pausing = Patience::pause(5);
     co_await std::move(pausing);
   }
@@ -71,7 +71,7 @@ awaitable<void> FormatKeeper::ask_members(Control* control) {
   }
   if (others.empty()) cluster_->raise_format(common, std::move(supporters));
   facts_.held_by = std::move(others);
-  is_held_ = is_held;
+  facts_.is_held = is_held;
   facts_.has_asked = !members.empty();
 }
 

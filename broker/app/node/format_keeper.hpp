@@ -23,8 +23,6 @@ class FormatKeeper {
   awaitable<void> advance(Control* control);
 
   const FormatFacts& facts() const { return facts_; }
-  // Returns true if features are still off, and no member has answered that it holds them back.
-  bool can_rise() const { return facts_.version < facts_.highest && !is_held_; }
 
  private:
   awaitable<void> ask_members(Control* control);
@@ -33,7 +31,6 @@ class FormatKeeper {
   NodeCluster* cluster_ = nullptr;
   storage::NodeRow row_;       // As it is in the store.
   FormatFacts facts_;          // Its version rises once the store is marked.
-  bool is_held_ = false;       // Set if a member has last answered with no later version.
   bool is_advancing_ = false;  // Set during advance(), which can wait for a slow member.
 };
 

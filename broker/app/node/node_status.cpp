@@ -102,7 +102,7 @@ std::vector<std::string> gather_problems(const NodeStatus& node) {
       problems.emplace_back(
           "the names of the members are not recorded yet; this takes a few seconds");
   }
-  if (problems.empty() && node.membership.format->can_rise()) {
+  if (problems.empty() && node.membership.format->facts().can_rise()) {
     problems.emplace_back(
         "the members have not agreed on a format version yet, so alerts and other features are "
         "off; this takes a few seconds");

@@ -38,6 +38,15 @@ void ReplicaSteering::tick(const cluster::Directory& directory) {
   }
 }
 
+bool ReplicaSteering::awaits_handover(const cluster::Directory& directory) const {
+  for (LaneId lane = 0; lane < cluster::lane_count; ++lane) {
+    const MemberNumber leader = leadership_.known(lane).leader, home = directory.lanes[lane].home;
+    if (leader == 0 || leader == home || !cluster::may_lead(directory, home)) continue;
+    if (handicap(lane, home, directory) <= handicap(lane, leader, directory)) return true;
+  }
+  return false;
+}
+
 void ReplicaSteering::steer(GroupId id, const cluster::Directory& directory) {
   if (auto next = next_configuration(replicas_[id].group, directory.groups[id].replicas)) {
     replicas_.touch(id).group.change_configuration(std::move(*next), host_.now());
@@ -102,7 +111,10 @@ unsigned ReplicaSteering::handicap(GroupId id, MemberNumber voter,
   if (directory.roles[voter - 1u].is_witness) return of_witness;
   if (report == nullptr || report->shortage == 0) return 0;
   // A leader with more space helps only if a majority has it. It would fill the others' disks.
-  const raft::Configuration& configuration = replicas_[id].group.log().configuration();
+  const raft::Group& group = replicas_[id].group;
+  const raft::Configuration& configuration = group.accepts_proposals()
+                                                 ? group.log().configuration()
+                                                 : leadership_.known(id).claim.configuration;
   const auto roomier = std::ranges::count_if(configuration.voters, [&](MemberNumber each) {
     const peer::Report* const other = reports_.find(each);
     // The voter may count a node that this one cannot reach, and would hand the lane back.

@@ -27,6 +27,8 @@ class ReplicaSteering {
         reports_(reports) {}
 
   void tick(const cluster::Directory& directory);
+  // Returns true if the preferred leader of any lane is fit to lead it, and does not yet.
+  bool awaits_handover(const cluster::Directory& directory) const;
 
  private:
   using Members = std::vector<MemberNumber>;

@@ -47,9 +47,9 @@ struct ReplicationCounts {
 struct ReplicationStatus {
   std::vector<LaneStatus> groups;               // By GroupId.
   std::vector<cluster::MemberNumber> may_lead;  // Neither witnesses, drained nor replaced.
-  bool has_majority = false;  // This node reaches a majority of the cluster log's voters.
-                              // A lane has had no leader for longer than a handover takes.
-  bool has_outage = false;
+  bool has_majority = false;     // This node reaches a majority of the cluster log's voters.
+  bool has_outage = false;       // A lane has had no leader for longer than a handover takes.
+  bool awaits_handover = false;  // A lane has yet to go to its preferred leader.
   bool is_draining = false;
   std::size_t moves_pending = 0;
   bool is_witness = false;

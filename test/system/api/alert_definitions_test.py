@@ -8,7 +8,7 @@ import pytest
 
 from http_api import client_of, run_naru, with_api
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, narud_binary, wait_until
-from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, wipe
+from replicated_cluster import ReplicatedCluster, await_settled, await_leaders, wipe
 from stepped_clock import SteppedClock
 
 SECTIONS = f"{DEFAULT_SECTIONS}\n{STATE_RULE}\n"
@@ -274,7 +274,7 @@ def test_every_node_answers_for_the_cluster(servers, join):
     with contextlib.closing(ReplicatedCluster(3, f"shards 1\n{SETTINGS}")) as cluster:
         servers.extend(cluster.nodes)
         nodes = cluster.start().nodes
-        await_balance(nodes)
+        await_settled(nodes)
         api = client_of(nodes[0])
         state = {"from": "vehicles/+/telemetry", "to": "$state", "key": "${topic[1]}"}
         api.put("/v1/rules/state", state).expect(201)
@@ -295,7 +295,7 @@ def test_every_node_answers_for_the_cluster(servers, join):
                 report(client, car, **{name: 1})
                 expected.append((car, name, "raised"))
             absent.start()
-            await_balance(nodes)
+            await_settled(nodes)
         assert len(absent.get("/v1/zones")["zones"]) == 5
         for node in nodes:
             desk = client_of(node, "commander", devices="car-0*")

@@ -7,7 +7,7 @@ from cluster_actions import lane_of, names_on, number_of
 from http_api import ApiClient, audit_records, create_token, with_api
 from narud_server import wait_until
 from raw_mqtt import V5, keep, let_quiet, reconnect
-from replicated_cluster import ReplicatedCluster, await_balance, await_leaders
+from replicated_cluster import ReplicatedCluster, await_settled, await_leaders
 
 UNLOCK = {"name": "unlock", "expires_s": 600}
 
@@ -52,7 +52,7 @@ def test_tokens_publishes_and_commands_work_on_every_node_across_a_failover(serv
     with contextlib.closing(ReplicatedCluster(3, with_api("shards 1"))) as cluster:
         servers.extend(cluster.nodes)
         nodes = cluster.start().nodes
-        await_balance(nodes)
+        await_settled(nodes)
         leader = leader_of_records(nodes)
         survivors = [node for node in nodes if node is not leader]
         admin = create_token(survivors[0], name="root")

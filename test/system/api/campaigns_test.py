@@ -13,7 +13,7 @@ from command_devices import UNLOCK, command_events, reply, report, take_commands
 from http_api import client_of, run_naru, with_api
 from narud_server import naru_binary, wait_until
 from raw_mqtt import V5, keep, let_quiet, reconnect
-from replicated_cluster import ReplicatedCluster, await_balance, await_leaders
+from replicated_cluster import ReplicatedCluster, await_settled, await_leaders
 
 BROKER_SETTINGS = with_api("max_api_request_rate 0")
 CAMPAIGNS = "/v1/campaigns"
@@ -330,7 +330,7 @@ def test_a_campaign_survives_the_loss_of_the_record_sets_leader(servers, join, d
     with contextlib.closing(ReplicatedCluster(3, f"shards 1\n{BROKER_SETTINGS}")) as cluster:
         servers.extend(cluster.nodes)
         nodes = cluster.start().nodes
-        await_balance(nodes)
+        await_settled(nodes)
         number = nodes[0].get("/v1/lanes")["lanes"][lane_of("$records")]["node"]
         leader, *survivors = sorted(nodes, key=lambda node: number_of(node) != number)
 

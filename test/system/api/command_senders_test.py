@@ -10,7 +10,7 @@ from command_devices import UNLOCK, await_command, command_events, report, take_
 from http_api import ApiClient, client_of, create_token, run_naru, with_api
 from narud_server import wait_until
 from raw_mqtt import V5, keep, let_quiet, reconnect
-from replicated_cluster import ReplicatedCluster, await_balance, await_leaders
+from replicated_cluster import ReplicatedCluster, await_settled, await_leaders
 
 BROKER_SETTINGS = with_api("shards 2\nmax_api_request_rate 0")
 WAITING = {**UNLOCK, "guard": {"condition": "speed = 0", "max_age_s": 600, "wait": True}}
@@ -187,7 +187,7 @@ def test_a_lane_that_missed_the_revocation_delivers_nothing(servers, join, dial)
     with contextlib.closing(ReplicatedCluster(3, with_api("shards 1"))) as cluster:
         servers.extend(cluster.nodes)
         nodes = cluster.start().nodes
-        await_balance(nodes)
+        await_settled(nodes)
         await_format(nodes)
         records = nodes[0].get("/v1/lanes")["lanes"][lane_of("$records")]["node"]
         victim = next(node for node in nodes if number_of(node) != records)

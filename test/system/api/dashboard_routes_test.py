@@ -10,7 +10,7 @@ from command_devices import report
 from http_api import ApiClient, client_of, with_api
 from narud_server import ROOT, narud_binary, wait_until
 from raw_mqtt import V5
-from replicated_cluster import ReplicatedCluster, await_balance
+from replicated_cluster import ReplicatedCluster, await_settled
 
 BROKER_SETTINGS = with_api()
 BUNDLE = ROOT / "broker" / "dashboard" / "bundle"
@@ -188,7 +188,7 @@ def test_any_node_answers_for_the_cluster(servers, join):
     with contextlib.closing(ReplicatedCluster(3, with_api(), own_lines=zones)) as cluster:
         servers.extend(cluster.nodes)
         nodes = cluster.start().nodes
-        await_balance(nodes)
+        await_settled(nodes)
         api = client_of(nodes[0])
         cars = [join(nodes[number % 3], V5, f"car&{number}") for number in range(12)]
         with api.events("/v1/topics") as events:

@@ -11,7 +11,7 @@ import pytest
 from http_api import ApiClient, audit_records, client_of, create_token, run_naru, with_api
 from narud_server import DEFAULT_SECTIONS, Server, naru_binary, wait_until
 from raw_mqtt import V5, Closed, Kind, connect_packet, let_quiet
-from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, wipe
+from replicated_cluster import ReplicatedCluster, await_settled, await_leaders, wipe
 
 BAD_PASSWORD, NOT_AUTHORIZED, ADMINISTRATIVE_ACTION = 0x86, 0x87, 0x98
 SPEEDING = {"from": "speed/+", "where": "speed > 130", "to": "alerts"}
@@ -304,7 +304,7 @@ def test_definitions_are_in_force_on_every_node(servers, dial, login, tmp_path):
     with contextlib.closing(ReplicatedCluster(3, settings)) as cluster:
         servers.extend(cluster.nodes)
         nodes = cluster.start().nodes
-        await_balance(nodes)
+        await_settled(nodes)
         admin = create_token(nodes[0])
         first, second, third = (ApiClient(node, admin) for node in nodes)
         first.put("/v1/users/ann", {"password": "secret"}).expect(201)
@@ -326,5 +326,5 @@ def test_definitions_are_in_force_on_every_node(servers, dial, login, tmp_path):
             assert define_rule(others[0], version)["missing"]
             absent.start()
             wait_until(lambda version=version: try_publish(absent, version), 120, "a connection")
-        await_balance(nodes)  # A read omits a lane that is being handed over.
+        await_settled(nodes)  # A read omits a lane that is being handed over.
         assert payloads(others[0], "alerts") == expected

@@ -10,7 +10,7 @@ from cluster_actions import names_on, naru, number_of
 from http_api import with_api
 from narud_server import wait_until
 from raw_mqtt import V5, keep, let_quiet, reconnect
-from replicated_cluster import ReplicatedCluster, await_balance, await_leaders
+from replicated_cluster import ReplicatedCluster, await_settled, await_leaders
 
 SETTINGS = with_api("shards 1")
 STATE_RULE = "rule state\nfrom vehicles/+/telemetry\nto $state\nkey ${topic[1]}\n"
@@ -90,7 +90,7 @@ def test_presence_and_state_survive_a_failover(servers, join, dial):
     with contextlib.closing(ReplicatedCluster(3, SETTINGS, STATE_RULE)) as cluster:
         servers.extend(cluster.nodes)
         *survivors, victim = nodes = cluster.start().nodes
-        await_balance(nodes)
+        await_settled(nodes)
         [watcher_id] = names_on(victim, "watcher")
         watcher = join(victim, V5, watcher_id, **keep(V5))
         watcher.subscribe("$events/presence/#", 1)
@@ -132,7 +132,7 @@ def test_presence_and_state_survive_a_failover(servers, join, dial):
 
         # The lanes that go back to the restarted node make no events either.
         victim.start()
-        await_balance(nodes)
+        await_settled(nodes)
         check_presence(nodes, cars)
         for device, car in cars.items():
             car.disconnect()

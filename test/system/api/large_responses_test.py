@@ -11,13 +11,13 @@ from command_devices import UNLOCK, report, send_command
 from http_api import ApiClient, create_token, run_naru, with_api
 from narud_server import wait_until
 from raw_mqtt import V5, keep
-from replicated_cluster import ReplicatedCluster, await_balance
+from replicated_cluster import ReplicatedCluster, await_settled
 
 
 @pytest.fixture(scope="module")
 def file_nodes():
     with contextlib.closing(ReplicatedCluster(3, with_api("shards 2"))) as cluster:
-        await_balance(cluster.start().nodes)
+        await_settled(cluster.start().nodes)
         yield cluster.nodes
 
 

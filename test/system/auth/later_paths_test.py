@@ -5,11 +5,10 @@ import json
 
 import pytest
 
-from cluster_actions import await_format
 from http_api import run_naru
 from narud_server import Server, wait_until
 from raw_mqtt import V5, Kind, Will, keep, let_quiet
-from replicated_cluster import ReplicatedCluster, await_balance
+from replicated_cluster import ReplicatedCluster, await_settled
 
 ACL = "topic write by/guest/#\npattern readwrite +/%u/#\nuser backend\ntopic readwrite #\n"
 SECTIONS = "stream by\nrule by\nfrom by/#\nselect username\nkey ${topic[2]}\nto by\n"
@@ -27,7 +26,7 @@ def nodes(request, tmp_path_factory):
         made.start()
         three = made.nodes if is_cluster else [made] * 3
         if is_cluster:
-            await_balance(await_format(three))
+            await_settled(three)
         for user in ("backend", "car-1", "car-2"):
             assert three[0].api("PUT", f"/v1/users/{user}", {"password": user})[0] < 300
         yield three

@@ -11,7 +11,7 @@ from cluster_actions import names_on
 from command_devices import await_command, send_command
 from narud_server import DEFAULT_SECTIONS, wait_until
 from raw_mqtt import V5, keep
-from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, wipe
+from replicated_cluster import ReplicatedCluster, await_settled, await_leaders, wipe
 
 SECTIONS = f"{DEFAULT_SECTIONS}\nstream trips\nrule trips\nfrom trips\nto trips\n"
 STATE = '{"state":{"desired":{"limit":80}}}'
@@ -99,7 +99,7 @@ def test_a_connected_device_goes_on_after_a_failover(fleet, connect_thing, join,
     with contextlib.closing(ReplicatedCluster(3, fleet.settings("shards 1"), SECTIONS)) as cluster:
         servers.extend(cluster.nodes)
         leader, front, other = cluster.start().nodes
-        await_balance(cluster.nodes)
+        await_settled(cluster.nodes)
         with contextlib.closing(connect_thing(front, names_on(leader, "car")[0])) as thing:
             key = begin_work(other, thing, join)
             more = CommandsAndEvents(fleet, other, join, *names_on(leader, "van", 2))
@@ -114,7 +114,7 @@ def test_a_failover_repeats_what_the_device_may_have_missed(fleet, join, servers
     with contextlib.closing(ReplicatedCluster(3, fleet.settings("shards 1"), SECTIONS)) as cluster:
         servers.extend(cluster.nodes)
         leader, front, _ = cluster.start().nodes
-        await_balance(cluster.nodes)
+        await_settled(cluster.nodes)
         [name] = names_on(leader, "car")
         send_command(front, name, "a")
         for query in ("", "?shadow=n"):

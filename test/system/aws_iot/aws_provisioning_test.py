@@ -14,7 +14,7 @@ from cluster_actions import lane_of, naru, number_of
 from command_devices import await_command, send_command
 from device_ca import set_template
 from narud_server import ROOT, Server, wait_until
-from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, wipe
+from replicated_cluster import ReplicatedCluster, await_settled, await_leaders, wipe
 
 TEMPLATE = {"device_name": "car-${SerialNumber}", "configuration": {"region": "eu"}}
 
@@ -137,7 +137,7 @@ def test_an_ownership_token_outlives_a_failover(ca, connect, servers):
     settings = ca.settings("aws_iot true\nshards 1")
     with contextlib.closing(ReplicatedCluster(3, settings)) as cluster:
         servers.extend(cluster.nodes)
-        await_balance(cluster.start().nodes)
+        await_settled(cluster.start().nodes)
         number = cluster.nodes[0].get("/v1/lanes")["lanes"][lane_of("$records")]["node"]
         leader, *others = sorted(cluster.nodes, key=lambda node: number_of(node) != number)
         set_template(leader, **TEMPLATE)

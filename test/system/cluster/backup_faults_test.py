@@ -7,7 +7,7 @@ import subprocess
 from cluster_actions import await_format, naru
 from narud_server import DEFAULT_SECTIONS, wait_until
 from raw_mqtt import V5
-from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, settled_cluster
+from replicated_cluster import ReplicatedCluster, await_settled, await_leaders, settled_cluster
 from small_disk import SmallDisk
 
 
@@ -33,7 +33,7 @@ def check_backup(node, directory, found):
 def test_a_damaged_member_is_left_out(start_cluster, join, found, tmp_path):
     nodes = damaged, *_ = await_format(start_cluster(sections=DEFAULT_SECTIONS))
     marker = send_reports(join, damaged)[2][9_000:9_032]
-    await_balance(nodes)
+    await_settled(nodes)
     naru(damaged, "cluster", "backup", tmp_path / "sound")  # Its checkpoint flushes the store.
     for path in (damaged.data / "store").glob("*.blob"):
         if (place := path.read_bytes().find(marker)) >= 0:

@@ -10,7 +10,7 @@ from cluster_actions import await_format, await_problem, naru, run_naru
 from command_devices import await_command, send_command, take_commands
 from narud_server import DEFAULT_SECTIONS, wait_until
 from raw_mqtt import V5, keep
-from replicated_cluster import ReplicatedCluster, await_balance
+from replicated_cluster import ReplicatedCluster, await_settled
 from sleepers import Sleepers
 
 CARS = [f"car{n}" for n in range(20)]
@@ -71,7 +71,7 @@ def test_a_cluster_is_restored_with_its_commands_held(
     wait_until(lambda: list_held() == [("campaign-recall", "restore"), ("honk", "restore")], 60)
     naru(node, "held", "--release")
     if is_replicated:
-        await_balance(cluster.nodes)
+        await_settled(cluster.nodes)
     assert json.loads(join(node, V5, "van", **keep(V5)).take().payload)["id"] == "honk"
     assert sleepers.wake(node) == dict.fromkeys(CARS, b"kept" * 5000)
     assert node.get("/v1/campaigns/recall")["state"] == "scheduled"

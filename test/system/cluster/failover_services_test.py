@@ -12,8 +12,7 @@ from narud_server import DEFAULT_SECTIONS, let_pass, wait_until
 from raw_mqtt import V5
 from replicated_cluster import (
     ReplicatedCluster,
-    await_balance,
-    await_green,
+    await_settled,
     replication_of,
     wipe,
 )
@@ -26,7 +25,7 @@ def three_nodes(servers):
         def start(sections=""):
             cluster = ReplicatedCluster(sections=f"{DEFAULT_SECTIONS}\n{sections}")
             servers.extend(clusters.enter_context(contextlib.closing(cluster)).nodes)
-            await_balance(cluster.start().nodes)
+            await_settled(cluster.start().nodes)
             return cluster.nodes
         yield start
 
@@ -63,7 +62,7 @@ def test_the_unfinished_file_of_a_replaced_node_is_finished(three_nodes, join, t
     wipe(lost)
     os.utime(part, (0, 0))
     lost.start()
-    await_green(nodes)
+    await_settled(nodes)
     wait_until(lambda: line in [each.read_text() for each in tmp_path.rglob("archive*.ndjson")], 30,
                "the finished file")
     assert not part.exists()
@@ -170,12 +169,12 @@ def test_a_leader_with_damaged_stream_records_is_refilled(three_nodes, join):
             file.seek(500_000)
             file.write(bytes(100))
     damaged.start()
-    await_balance(nodes)
+    await_settled(nodes)
     wipe(lost)
     lost.start()
     wait_until(lambda: "replica_damaged" in damaged.log(10**7), 60, "the damage")
-    await_green(nodes)
-    await_balance(nodes)
+    await_settled(nodes)
+    await_settled(nodes)
     assert len(damaged.records("telemetry")) == 40
 
 

@@ -10,7 +10,7 @@ import pytest
 from cluster_actions import await_format, lane_of, naru, number_of
 from narud_server import DEFAULT_SECTIONS, STATE_RULE
 from raw_mqtt import V5
-from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, wipe
+from replicated_cluster import ReplicatedCluster, await_settled, await_leaders, wipe
 
 RULES = f"{DEFAULT_SECTIONS}\n{STATE_RULE}"
 CARS = [f"car{n}" for n in range(6)]
@@ -67,7 +67,7 @@ def kept_busy(join, node):
 
 def test_reads_backups_failovers_and_refills_have_every_report(found, join, tmp_path):
     nodes = await_format(found(ReplicatedCluster(3, "shards 2", RULES)).nodes)
-    await_balance(nodes)
+    await_settled(nodes)
     fleet = Fleet(join, nodes[0])
     with kept_busy(join, nodes[0]):
         for node in nodes:
@@ -80,7 +80,7 @@ def test_reads_backups_failovers_and_refills_have_every_report(found, join, tmp_
     fleet.check(nodes[1])
     wipe(nodes[2])
     nodes[2].start()
-    await_balance(nodes)
+    await_settled(nodes)
     fleet.check(nodes[2])
     for node in nodes:
         node.kill9()
@@ -116,7 +116,7 @@ def test_a_deleted_state_gets_none_of_its_old_changes(start_broker, join, rounds
 @pytest.mark.long
 def test_a_campaign_selects_its_devices_while_lanes_move(found, join):
     nodes = found(ReplicatedCluster(3, "shards 1", RULES)).nodes
-    await_balance(nodes)
+    await_settled(nodes)
     Fleet(join, nodes[0]).report(1)
     lanes = nodes[0].get("/v1/lanes")["lanes"]
     keeper = lanes[lane_of("$records")]["node"]  # It runs the campaigns.

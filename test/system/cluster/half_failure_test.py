@@ -10,7 +10,7 @@ from cluster_actions import await_format, await_problem, metric, names_on, naru,
 from command_devices import send_command
 from narud_network import Lan
 from narud_server import wait_until
-from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, pin_leaders
+from replicated_cluster import ReplicatedCluster, await_settled, await_leaders, pin_leaders
 from sleepers import Sleepers
 from small_disk import SmallDisk
 
@@ -22,12 +22,12 @@ MEGABYTE = 1_000_000
 def test_a_broadcast_is_not_copied_for_each_lane(found, dial, join):
     settings = "profile pi\nshards 2\nmemory_limit 128M\nmax_packet_size 2M"
     nodes = found(ReplicatedCluster(settings=settings)).nodes
-    await_balance(await_format(nodes))
+    await_settled(nodes)
     sleepers = Sleepers(dial, nodes[0], (f"car{n}" for n in range(600)))
     bystanders = [join(node, clean=False) for node in nodes]
     payload = os.urandom(2 * MEGABYTE)
     assert sleepers.publish(nodes[0], payload) == 0
-    await_balance(nodes)
+    await_settled(nodes)
     for node, bystander in zip(nodes, bystanders, strict=True):
         bystander.ping()
         bounds.below(node.memory_kib("VmHWM"), 128 * 1024, "the peak of memory")
@@ -42,13 +42,13 @@ def test_a_broadcast_is_not_copied_for_each_lane(found, dial, join):
 
 def test_a_broadcast_outlives_the_sessions_that_got_it_first(found, dial):
     nodes = found(ReplicatedCluster()).nodes
-    await_balance(await_format(nodes))
+    await_settled(nodes)
     groups = [names_on(node, "car", 10) for node in nodes]
     sleepers = Sleepers(dial, nodes[0], (name for group in groups for name in group))
     payload = os.urandom(MEGABYTE // 2)
     assert sleepers.publish(nodes[0], payload) == 0
     for group in groups:
-        await_balance(nodes)  # A handover would close a connection before its CONNACK.
+        await_settled(nodes)  # A handover would close a connection before its CONNACK.
         assert sleepers.wake(nodes[0], group) == dict.fromkeys(group, payload)
         for node in nodes:
             node.kill9()
@@ -63,7 +63,7 @@ def test_a_refill_stores_a_broadcast_once(found, dial, tmp_path):
     payload = os.urandom(MEGABYTE // 2)
     assert sleepers.publish(first, payload) == 0
     refilled = [cluster.newcomer().start() for _ in range(2)]
-    await_balance([first, *refilled])
+    await_settled([first, *refilled])
     for node in refilled:
         assert metric(node, "naru_commit_bytes_total") < 20 * len(payload)
     for node in first, *refilled:
@@ -81,7 +81,7 @@ def test_a_refill_stores_a_broadcast_once(found, dial, tmp_path):
 
 def test_a_publish_that_cannot_fit_into_memory_is_refused(found, dial):
     nodes = found(ReplicatedCluster(settings="max_format_version 2\nmemory_limit 1G")).nodes
-    await_balance(nodes)
+    await_settled(nodes)
     sleepers = Sleepers(dial, nodes[0], (f"car{n}" for n in range(250)))
     assert sleepers.publish(nodes[0], bytes(2 * MEGABYTE)) >= 0x80
     assert sleepers.publish(nodes[0], b"small") == 0
@@ -115,7 +115,7 @@ def test_a_node_with_a_full_disk_hands_over_its_lanes(found, dial):
     cluster = ReplicatedCluster()
     *healthy, full = cluster.nodes
     with contextlib.closing(SmallDisk(full)) as disk:
-        await_balance(await_format(found(cluster).nodes))
+        await_settled(found(cluster).nodes)
         cars = names_on(full, "car", 5)
         sleepers = Sleepers(dial, healthy[0], cars)
         disk.fill(96)
@@ -124,6 +124,6 @@ def test_a_node_with_a_full_disk_hands_over_its_lanes(found, dial):
         assert sleepers.publish(healthy[0], b"stored") == 0
         send_command(healthy[0], cars[0], "c1")
         disk.empty()
-        await_balance(cluster.nodes)
+        await_settled(cluster.nodes)
         assert sleepers.wake(full) == dict.fromkeys(cars, b"stored")
         full.kill9()

@@ -6,7 +6,6 @@ import re
 import pytest
 
 from cluster_actions import (
-    await_format,
     await_links,
     await_problem,
     lane_of,
@@ -18,7 +17,6 @@ from narud_cluster import free_ports
 from narud_server import wait_until
 from replicated_cluster import (
     ReplicatedCluster,
-    await_balance,
     await_leaders,
     await_settled,
     replication_of,
@@ -31,7 +29,7 @@ ADDRESS = re.compile(r"cluster_address .*")
 
 
 def with_data(dial, nodes):
-    await_settled(await_format(nodes))
+    await_settled(nodes)
     sleepers = Sleepers(dial, nodes[0], CARS)
     assert sleepers.publish(nodes[0], b"kept") == 0
     return sleepers
@@ -57,7 +55,6 @@ def test_only_a_new_node_replaces_a_member_and_by_its_name(found, dial):
     nodes = found(ReplicatedCluster(own_lines=names)).nodes
     wait_until(lambda: {each.get("name") for each in members(nodes[0]).values()}
                == {"pod-0", "pod-1", "pod-2"}, 60, "the names")
-    wait_until(lambda: nodes[0].status()["health"] == "green", 60, "a green status")
     sleepers = with_data(dial, nodes)
     late, other, early = sorted(nodes, key=number_of)
     addresses = [ADDRESS.search(node.sections)[0] for node in (late, early)]
@@ -68,14 +65,14 @@ def test_only_a_new_node_replaces_a_member_and_by_its_name(found, dial):
     # Raft can elect leaders before gossip suspects the missing member.
     wait_until(lambda: members(other)[1]["state"] != "alive", 30, "a member that is missed")
     assert other.status()["cluster"]["state"] == "degraded"
-    await_balance([late.start(), other, early])
+    await_settled([late.start(), other, early])
     assert set(members(other)) == {1, 2, 3}
 
     name = members(other)[1]["name"]
     wipe(late)
     late.sections = ADDRESS.sub(f"cluster_address 127.0.0.1:{free_ports(1)[0]}", late.sections)
     late.sections = late.sections.replace("cluster_members", "cluster_seeds")
-    await_balance([late.start(), other, early])
+    await_settled([late.start(), other, early])
     assert set(members(other)) == {2, 3, 4} and members(other)[4]["name"] == name
     assert other.status()["cluster"]["state"] == "healthy"
     assert sleepers.wake(late) == dict.fromkeys(CARS, b"kept")
@@ -141,7 +138,7 @@ def test_emptied_nodes_and_the_last_old_member_both_name_the_way_out(found, dial
         wipe(node)
     for number in numbers:
         force_out([old], number)
-    await_balance([old, *(node.start() for node in emptied)])
+    await_settled([old, *(node.start() for node in emptied)])
     assert sleepers.wake(emptied[0]) == dict.fromkeys(CARS, b"kept")
 
 

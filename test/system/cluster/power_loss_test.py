@@ -10,7 +10,7 @@ import pytest
 
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, build_directory, wait_until
 from raw_mqtt import V5, keep
-from replicated_cluster import ReplicatedCluster, await_balance
+from replicated_cluster import ReplicatedCluster, await_settled
 
 CARS = [f"car{n}" for n in range(12)]
 REPORTS_PER_ROUND = 30
@@ -52,13 +52,13 @@ def test_every_acknowledged_report_is_in_the_stream_and_the_state(found, join, r
     for node in cluster.nodes:
         node.binary = str(build_directory() / "narud_power_loss")
     nodes = found(cluster).nodes
-    await_balance(nodes)
+    await_settled(nodes)
     acknowledged = dict.fromkeys(CARS, 0)
     for _ in range(rounds):
         lose_power_under_load(nodes, join, acknowledged)
         for node in [node.launch() for node in nodes]:
             node.wait_for_ports()
-        await_balance(nodes)
+        await_settled(nodes)
         stored = collections.defaultdict(set)
         for record in nodes[0].records("telemetry"):
             stored[record["key"]].add(json.loads(record["payload"])["serial"])

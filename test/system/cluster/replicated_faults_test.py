@@ -16,7 +16,7 @@ from narud_network import Lan, Network
 from narud_server import let_pass, wait_until
 from other_travellers import others
 from record_writers import RecordWriters
-from replicated_cluster import await_green, replication_of, wipe
+from replicated_cluster import await_settled, replication_of, wipe
 
 MINUTES = float(os.environ.get("NARU_FAULT_MINUTES", "30"))
 IS_LONG = os.environ.get("NARU_TEST_MODE") == "long"
@@ -135,7 +135,7 @@ def test_faults_in_a_random_order(servers, kafka, unique, start_travellers, requ
                 with fault(lan, node):
                     go_on(travellers, [each for each in lan.nodes if each is not node])
                     let_pass(choices.uniform(0, 5) if IS_LONG else 0)
-                await_green(lan.nodes)
+                await_settled(lan.nodes)
             rounds += 1
         writes = writers.finish()
         assert writes["ok"]

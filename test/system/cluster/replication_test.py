@@ -23,8 +23,8 @@ from raw_mqtt import (
 )
 from replicated_cluster import (
     ReplicatedCluster,
-    await_balance,
-    await_green,
+    lead_equal_shares,
+    await_settled,
     await_leaders,
     await_upgradable,
     replication_of,
@@ -37,7 +37,7 @@ TELEMETRY = "vehicles/{}/telemetry"
 @pytest.fixture
 def cluster(found):
     made = found(ReplicatedCluster())
-    await_balance(made.nodes)
+    await_settled(made.nodes)
     return made
 
 
@@ -122,7 +122,7 @@ def test_publishes_in_flight_are_stored_once_and_their_client_stays(nodes, join)
         answer = publisher.await_kind(Kind.PUBACK, 30)
         assert (answer.packet_id, answer.code) == (packet_id, 0)
     frozen.send_signal(signal.SIGCONT)
-    await_balance(nodes)
+    await_settled(nodes)
     reader = wake(join, there, car)
     assert take(reader, 200) == list(range(200))
     assert let_quiet(reader) == []
@@ -169,7 +169,7 @@ def test_requests_that_a_frozen_leader_leaves_unanswered_reach_the_next(nodes, j
     assert client.await_ack(Kind.PUBCOMP, 100).code == 0
     assert take(reader, 2) == [1, 2]
     frozen.send_signal(signal.SIGCONT)
-    await_balance(nodes)
+    await_settled(nodes)
     publisher = join(there, V5)
     publish(publisher, "old", [3])
     publish(publisher, "new", [4])
@@ -253,7 +253,7 @@ def test_one_bridge_runs_in_the_cluster_and_moves_with_its_queue(found, start_br
     section = (f"connection cloud\naddress 127.0.0.1:{remote.port}\nremote_clientid depot\n"
                "restart_timeout 1\ntopic up/# out 1\n")
     nodes = found(ReplicatedCluster(sections=section)).nodes
-    await_balance(nodes)
+    await_settled(nodes)
 
     def running(among):
         return [node for node in among if node.status()["bridges"][0]["connected"]]
@@ -324,9 +324,20 @@ def test_every_disk_is_lost_in_turn_under_load(nodes, start_travellers):
         wipe(node)
         travellers.go_on()
         node.start()
-        await_green(nodes)
+        await_settled(nodes)
     travellers.finish(is_replicated=True)
     assert sorted(number_of(node) for node in nodes) == [4, 5, 6]
+
+
+def test_a_cluster_is_healthy_only_after_the_lanes_of_a_restarted_node_are_back(nodes):
+    assert lead_equal_shares(nodes)
+    returning, *others = nodes
+    returning.kill9()
+    await_leaders(others)
+    returning.start()
+    wait_until(lambda: all(node.status()["cluster"]["state"] == "healthy" for node in nodes), 120,
+               "a healthy cluster")
+    assert lead_equal_shares(nodes)
 
 
 def test_all_nodes_are_killed_at_once(nodes, join, start_travellers):
@@ -345,7 +356,7 @@ def test_all_nodes_are_killed_at_once(nodes, join, start_travellers):
 @pytest.mark.unsanitized  # The sanitizer's own memory would reach memory_limit.
 def test_a_node_that_lags_beyond_the_log_gets_a_snapshot(found, join):
     nodes = found(ReplicatedCluster(settings="memory_limit 256M")).nodes  # A log of 32 MB.
-    await_balance(nodes)
+    await_settled(nodes)
     late, first, second = nodes
     [car] = names_on(first, "car")
     sleep(join, first, car, "news")
@@ -353,7 +364,7 @@ def test_a_node_that_lags_beyond_the_log_gets_a_snapshot(found, join):
     await_leaders([first, second])
     publish(join(first, V5), "news", range(50), size=1_000_000)
     late.start()
-    await_green(nodes)
+    await_settled(nodes)
     wipe(first)
     await_leaders([late, second])
     naru(late, "lanes", "move", lane_of(car), "--to", number_of(late))
@@ -373,7 +384,7 @@ def test_a_damaged_store_is_set_aside_and_refilled(nodes, join):
     damage(damaged)
     damaged.start()
     [aside] = damaged.data.glob("store.corrupt-*")
-    await_balance(nodes)
+    await_settled(nodes)
     assert any(aside.name in warning for warning in damaged.status()["warnings"])
     shutil.rmtree(aside)
     assert damaged.status()["warnings"] == []
@@ -410,7 +421,7 @@ def test_a_node_from_a_backup_catches_up(nodes, join, tmp_path):
     naru(restored, "store", "backup", tmp_path / "backup")
     publish(publisher, "news", range(10, 20))
     restore(restored, tmp_path / "backup")
-    await_balance(nodes)
+    await_settled(nodes)
     wipe(lost)
     await_leaders([restored, other])
     assert take(wake(join, restored, car), 20) == list(range(20))
@@ -425,7 +436,8 @@ def test_a_node_joins_while_another_is_down_and_takes_its_share(cluster, join):
     down.kill9()
     newcomer = cluster.newcomer().start()
     down.start()
-    await_balance(cluster.nodes)
+    await_settled(cluster.nodes)
+    assert lead_equal_shares(cluster.nodes)
     assert [each["replicas"] for each in newcomer.get("/v1/nodes")["nodes"]] == [192] * 4
     assert "safe to stop" in naru(down, "drain")
     assert down.api("GET", "/v1/health/ready")[0] == 503
@@ -434,7 +446,8 @@ def test_a_node_joins_while_another_is_down_and_takes_its_share(cluster, join):
     rest = [*others, newcomer]
     wait_until(lambda: all(Cluster.sees(node, 2) for node in rest), 30, "the node's departure")
     naru(newcomer, "nodes", "--forget", number)
-    await_balance(rest)
+    await_settled(rest)
+    assert lead_equal_shares(rest)
     for car in cars:
         assert take(wake(join, newcomer, car), 3) == [0, 1, 2]
 
@@ -443,7 +456,7 @@ def test_replicas_lie_in_different_zones_and_an_absent_node_is_replaced(found):
     zones = ["a", "a", "b", "c"]
     lines = [f"cluster_zone {zone}\ncluster_replace_after 5s" for zone in zones]
     nodes = found(ReplicatedCluster(4, own_lines=lines)).nodes
-    await_green(nodes)
+    await_settled(nodes)
     zone_of = {number_of(node): zone for node, zone in zip(nodes, zones, strict=True)}
 
     def is_spread(without=None):
@@ -476,7 +489,7 @@ def test_a_node_without_a_majority_lets_its_clients_go(nodes, join):
 
 def test_a_lane_without_a_majority_holds_up_only_its_own_messages(found, join):
     nodes = found(ReplicatedCluster(5)).nodes
-    await_balance(nodes)
+    await_settled(nodes)
     here, *_, first, second = nodes
     down = {number_of(first), number_of(second)}
     lanes = here.get("/v1/lanes")["lanes"]
@@ -561,8 +574,8 @@ def test_a_cursor_skips_nothing_after_a_forced_removal(nodes, join):
 def test_two_nodes_and_a_witness_survive_the_loss_of_any_one(found, join):
     nodes = found(ReplicatedCluster(own_lines=["", "", "cluster_witness true"])).nodes
     first, second, witness = nodes
-    await_green([witness])
-    await_balance([first, second])
+    await_settled(nodes)
+    assert lead_equal_shares([first, second])
     assert "witness" in witness.api("GET", "/v1/health/ready")[1]["reasons"][0]
     [car] = names_on(first, "car")
     sleep(join, first, car, "news")
@@ -573,8 +586,8 @@ def test_two_nodes_and_a_witness_survive_the_loss_of_any_one(found, join):
         publish(join(entry, V5), "news", range(sent, sent + 5))
         sent += 5
         lost.start()
-        await_green(nodes)
-    await_balance([first, second])
+        await_settled(nodes)
+    assert lead_equal_shares([first, second])
     assert take(wake(join, first, car), sent) == list(range(sent))
     assert witness.get("/v1/store")["journal"]["last"] is None
 
@@ -597,7 +610,7 @@ def test_an_upgrade_under_load_turns_replication_on(found, join, start_traveller
     travellers.go_on()
     await_upgradable(nodes)
     assert "the cluster is replicated" in naru(nodes[1], "cluster", "upgrade")
-    await_balance(nodes)
+    await_settled(nodes)
     travellers.go_on()
     wipe(nodes[0])
     travellers.go_on()

@@ -13,7 +13,7 @@ from device_ca import DeviceCa
 from feature_items import feature_settings
 from narud_server import STATE_RULE, Server
 from release_files import extract
-from replicated_cluster import await_balance
+from released_cluster import await_released_cluster
 from replicated_fixture import make_nodes, start_all
 from store_fixture import SECTIONS, pack
 
@@ -37,7 +37,7 @@ def stopped_nodes(kind, host, settings=""):
 def start(nodes):
     start_all(nodes)
     if len(nodes) > 1:
-        await_balance(nodes)
+        await_released_cluster(nodes)
 
 
 def write_archives(stem, version, write, settings=""):

@@ -6,7 +6,7 @@ import pytest
 from cluster_actions import naru
 from narud_server import wait_until
 from release_files import RELEASES, extract, read_contents, unpack
-from replicated_cluster import await_balance, await_leaders, await_upgradable, wipe
+from replicated_cluster import await_settled, await_leaders, await_upgradable, wipe
 from replicated_fixture import ARCHIVE, CARS, make_nodes, start_all
 from store_fixture import LARGE_PAYLOAD, PATIENCE_SECONDS, connect
 
@@ -39,7 +39,7 @@ def test_a_replicated_cluster_opens_with_its_logs(own, tmp_path):
         (tmp_path / str(index)).replace(node.data)
         naru(node, "store", "check", "--data", node.data)
     start_all(nodes)
-    await_balance(nodes)
+    await_settled(nodes)
     for car in CARS:
         assert take_payloads(nodes[2], car, 2) == [b"first", b"second"]
     records = nodes[2].records("telemetry")
@@ -61,7 +61,7 @@ def test_a_released_node_grows_into_a_replicated_cluster(own, release):
     start_all(others)
     await_upgradable(nodes)
     naru(first, "cluster", "upgrade")
-    await_balance(nodes)
+    await_settled(nodes)
     wipe(first)
     await_leaders(others)
     survivor = others[0].wait_for_ports()

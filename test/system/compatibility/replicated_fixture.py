@@ -11,7 +11,8 @@ import socket
 
 from narud_cluster import free_ports
 from narud_server import Server
-from replicated_cluster import await_balance, await_leaders
+from released_cluster import await_released_cluster
+from replicated_cluster import await_leaders
 from store_fixture import SECTIONS, SETTINGS, call, connect, pack, subscribe_offline
 
 ARCHIVE = pathlib.Path(__file__).resolve().parent / "formats" / "store_format_2.tar.xz"
@@ -57,7 +58,7 @@ def write():
             stack.callback(node.close)
             node.settings += "max_format_version 2\n"
         start_all(nodes)
-        await_balance(nodes)
+        await_released_cluster(nodes)
         for car in CARS:
             subscribe_offline(nodes[0], car, "news", 2)
         call(nodes[0], "POST", "/v1/devices/car-0/commands", {"id": "c1", "name": "unlock"})

@@ -22,7 +22,8 @@ from format_3_fixture import UNMERGEABLE, WAITING_GUARD, publish_report, use_gua
 from narud_cluster import Cluster, free_ports
 from narud_server import DEFAULT_SECTIONS, ROOT, narud_binary, wait_until
 from raw_mqtt import V5, keep
-from replicated_cluster import await_balance, await_leaders, await_upgradable, wipe
+from released_cluster import await_released_cluster
+from replicated_cluster import await_settled, await_leaders, await_upgradable, wipe
 from store_fixture import DAY, connect
 
 # The highest format version of each replicated release, and a guard that needs the next version.
@@ -61,7 +62,7 @@ def test_nothing_is_lost_from_the_release_to_a_replicated_cluster(servers, join,
                 assert node.api("POST", "/v1/cluster/upgrade")[0] == 409
         await_upgradable(nodes)
         assert "the cluster is replicated" in naru(nodes[1], "cluster", "upgrade")
-        await_balance(nodes)
+        await_settled(nodes)
         travellers.go_on()
         wipe(nodes[0])
         travellers.go_on()
@@ -96,7 +97,7 @@ class RollingCluster:
         self.travellers.go_on()
         node.binary, node.settings = binary, option + node.settings.removeprefix(self.hold_back)
         node.start()
-        await_balance(self.nodes)
+        await_released_cluster(self.nodes)
         self.travellers.go_on()
         check_answers(node, self.ca)
         self.write_van(node)
@@ -155,7 +156,7 @@ def test_an_upgrade_is_held_back_undone_and_then_completed(rolling, join):
     assert first.process.wait(60) == 1 and "later release" in first.log()
     first.binary = narud_binary()
     first.start()
-    await_balance(nodes)
+    await_settled(nodes)
 
     wipe(others.pop())
     rolling.travellers.go_on()

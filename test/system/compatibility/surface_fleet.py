@@ -10,7 +10,8 @@ from feature_fixture import stopped_nodes
 from fleet_items import SINK, webhook, write_fleet
 from format_3_fixture import WAITING_GUARD, await_format_3, publish_report
 from narud_server import wait_until
-from replicated_cluster import ReplicatedCluster, await_balance
+from released_cluster import await_released_cluster
+from replicated_cluster import ReplicatedCluster
 from store_fixture import PATIENCE_SECONDS, connect, own_number
 from surface_features import observe_all
 
@@ -116,7 +117,7 @@ def observe_repair(observer, nodes):
 def observe_replication(observer):
     zones = [f"cluster_zone {zone}" for zone in "abc"]
     with contextlib.closing(ReplicatedCluster(3, "shards 1", "", zones)) as cluster:
-        await_balance(cluster.start().nodes)
+        await_released_cluster(cluster.start().nodes)
         observe_all(observer, cluster.nodes[0], "GET /v1/nodes", "GET /v1/lanes", "nodes", "lanes",
                     "POST /v1/cluster/upgrade", "cluster upgrade")
         observer.note_metrics(cluster.nodes[0])

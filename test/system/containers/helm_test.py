@@ -89,7 +89,8 @@ def test_the_pods_form_a_cluster_grow_and_restart_at_a_new_address(image, networ
             return False
         members = json.loads(started[0].run("naru", "--json", "nodes").stdout)
         leading = [each for each in members["nodes"] if each["lanes"]]
-        return members["replication"]["settled"] and len(leading) == count and members["nodes"]
+        is_healthy = members["cluster"]["state"] == "healthy"
+        return is_healthy and len(leading) == count and members["nodes"]
 
     def publish(pod, text):
         pod.run("naru", "pub", "-p", "8883", "--cafile", "/etc/naru/tls/ca.crt", "-u", "car1", "-P",

@@ -10,7 +10,7 @@ from cluster_actions import number_of
 from dashboard_browser import SECTIONS, driving_fleet
 from http_api import with_api
 from narud_server import wait_until
-from replicated_cluster import ReplicatedCluster, await_balance, wipe
+from replicated_cluster import ReplicatedCluster, await_settled, wipe
 
 
 def test_a_rule_is_tried_saved_corrected_and_its_dead_letters_redriven(start_broker, open_tab, join,
@@ -129,7 +129,7 @@ def test_the_cluster_page_follows_a_drain_a_lost_disk_and_the_refill(servers, op
     with contextlib.closing(ReplicatedCluster(3, with_api(), own_lines=zones)) as cluster:
         servers.extend(cluster.nodes)
         nodes = cluster.start().nodes
-        await_balance(nodes)
+        await_settled(nodes)
         tab = open_tab(nodes[0]).log_in("operator")
         page = tab.go("cluster")
         expect(tab.card("Replication")).to_contain_text("256 of 256 lanes")

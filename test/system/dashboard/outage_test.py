@@ -10,7 +10,7 @@ from dashboard_browser import SECTIONS
 from http_api import await_record_set, with_api
 from narud_server import wait_until
 from ports import free_port
-from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, replication_of
+from replicated_cluster import ReplicatedCluster, await_settled, await_leaders, replication_of
 
 BANNER = "This page is incomplete or out of date."
 UNKNOWN = "Unknown: the data is unavailable."
@@ -55,7 +55,7 @@ def nodes(servers, tmp_path):
             node.settings = (
                 f"listener auto 127.0.0.1\nlistener {free_port()} 127.0.0.1\nprotocol http_api"
             )
-        await_balance(cluster.start().nodes)
+        await_settled(cluster.start().nodes)
         await_record_set(first)
         yield cluster.nodes
 

@@ -7,7 +7,7 @@ import subprocess
 import pytest
 from cluster_actions import await_problem, lane_of, names_on, naru, run_naru
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, Server, wait_until
-from replicated_cluster import await_balance
+from replicated_cluster import await_settled
 from small_disk import SmallDisk
 from stored_reports import is_of_streams, send_reports, stored_numbers
 
@@ -159,7 +159,7 @@ def test_a_bad_cluster_file_costs_no_store(start_cluster):
     assert "the file 'cluster' beside it is missing" in refusal_of(node)
     file.write_bytes(intact)
     node.start()
-    await_balance(nodes)
+    await_settled(nodes)
     assert not list(node.data.glob("store.corrupt-*"))
 
 
@@ -168,11 +168,11 @@ def test_no_reader_sees_the_damage_of_a_leader(start_cluster):
     fill(reader, names_on(damaged, "car")[0])
     flip_bit(damaged, "blob")
     damaged.start()
-    await_balance(nodes)
+    await_settled(nodes)
     assert "store_unreadable" not in damaged.log()
     assert stored_numbers(reader) == REPORTS
     assert any("read errors" in each for each in damaged.status()["warnings"])
-    await_balance(nodes)
+    await_settled(nodes)
     assert stored_numbers(damaged) == REPORTS
     assert not list(damaged.data.glob("store.corrupt-*"))
 
@@ -182,7 +182,7 @@ def test_no_reader_sees_the_damage_of_a_leader(start_cluster):
 def test_damaged_tables_cost_one_store_at_a_time(start_cluster, count):
     nodes = start_cluster(VERIFYING, DEFAULT_SECTIONS)
     fill(nodes[2])
-    await_balance(nodes)
+    await_settled(nodes)
     for node in nodes[:count]:
         flip_bit(node, "sst")
         assert "is a replica" in run_naru(node, "store", "repair", "--data", node.data).stderr
@@ -191,7 +191,7 @@ def test_damaged_tables_cost_one_store_at_a_time(start_cluster, count):
                    120, "the repair")
     # The second node may have had just the one lane refilled, when the first asked for it.
     assert [each for node in nodes for each in node.data.glob("store.corrupt-*")]
-    await_balance(nodes)
+    await_settled(nodes)
     assert stored_numbers(nodes[0]) == REPORTS
 
 

@@ -6,7 +6,7 @@ import os
 import pytest
 from cluster_actions import await_format, await_problem, naru, restore
 from narud_server import DEFAULT_SECTIONS, let_pass, wait_until
-from replicated_cluster import await_balance, await_leaders, pin_leaders
+from replicated_cluster import await_settled, await_leaders, pin_leaders
 from small_disk import SmallDisk
 from stepped_clock import SteppedClock
 from stored_reports import send_reports, stored_numbers
@@ -56,7 +56,7 @@ def test_a_retention_that_the_others_lack_deletes_nothing(start_cluster):
 def test_an_emptied_log_does_not_outvote_an_intact_one(start_cluster):
     nodes = emptied, intact, behind = start_cluster("", DEFAULT_SECTIONS)
     emptied.restart()
-    await_balance(nodes)
+    await_settled(nodes)
     behind.terminate()
     assert send_reports(intact, REPORTS, cars=100) == REPORTS
     emptied.kill9()
@@ -68,7 +68,7 @@ def test_an_emptied_log_does_not_outvote_an_intact_one(start_cluster):
     intact.launch()
     for node in nodes:
         node.wait_for_ports()
-    await_balance(nodes)
+    await_settled(nodes)
     assert stored_numbers(behind) == REPORTS
 
 
@@ -82,7 +82,7 @@ def test_a_full_replica_follows_changes_of_the_cluster(start_cluster):
         naru(nodes[0], "drain")
         naru(nodes[0], "drain", "--undo")
         disk.empty()
-        await_balance(nodes)
+        await_settled(nodes)
         assert nodes[0].terminate() == 0
 
 
@@ -102,7 +102,7 @@ def test_a_replica_that_ran_full_recovers_when_its_stream_is_cleared(start_clust
         if restarts:
             wait_until(lambda: os.statvfs(disk.path).f_bavail > 1000, 60, "the freed space")
             full.crash_and_restart()
-        await_balance(nodes)
+        await_settled(nodes)
         send_reports(full, range(50), cars=50)
         sequences = sorted(each["sequence"] for each in full.records("telemetry"))
         assert sequences == [41] * 40 + [61] * 10
@@ -118,6 +118,6 @@ def test_a_restored_replica_brings_back_no_cleared_message(start_cluster, join, 
     join(other).publish("cleared", b"", 1, retain=True)
     let_pass(70)  # The cluster remembers a clear for a minute.
     restore(restored, tmp_path / "backup")
-    await_balance(nodes)
+    await_settled(nodes)
     for node in nodes:
         assert [each["topic"] for each in node.get("/v1/retained")["retained"]] == ["kept"]

@@ -5,7 +5,7 @@ import random
 import pytest
 from cluster_actions import names_on, naru, restore
 from narud_server import DEFAULT_SECTIONS, let_pass, wait_until
-from replicated_cluster import await_balance, await_leaders, wipe
+from replicated_cluster import await_settled, await_leaders, wipe
 from stepped_clock import SteppedClock
 from stored_reports import send_reports, stored_numbers
 
@@ -25,7 +25,7 @@ class Weeks:
         for node in [node.launch() for node in self.nodes if not node.running()]:
             node.wait_for_ports()
         if len(self.nodes) > 1:
-            await_balance(self.nodes)
+            await_settled(self.nodes)
 
     def restart(self, clock_error=0):
         for node, clock in zip(self.nodes, self.clocks, strict=True):
@@ -85,7 +85,7 @@ class Weeks:
         naru(self.nodes[1], "drain")
         self.check()
         naru(self.nodes[1], "drain", "--undo")
-        await_balance(self.nodes)
+        await_settled(self.nodes)
 
 
 @pytest.mark.parametrize("version", [3, 4])

@@ -18,7 +18,7 @@ import subprocess
 from fault_proxy import FaultProxy
 from narud_cluster import KEY
 from narud_server import Server, wait_until
-from replicated_cluster import await_balance
+from replicated_cluster import await_settled
 
 NEEDS = ("these tests make network namespaces, and are not permitted to: run them as root, with "
          "iproute2 and nftables installed")
@@ -213,7 +213,7 @@ class Lan:
         wait_until(lambda: all(node.links() == others for node in self.nodes), seconds,
                    "everybody linked with everybody")
         if self.is_replicated:
-            await_balance(self.nodes)
+            await_settled(self.nodes)
 
     def close(self):
         try:

@@ -3,7 +3,7 @@ import contextlib
 import itertools
 import shutil
 
-from cluster_actions import await_links, naru, number_of
+from cluster_actions import naru, number_of
 from narud_cluster import NODES, Cluster, UnreplicatedCluster
 from narud_server import DEFAULT_SECTIONS, wait_until
 
@@ -33,7 +33,7 @@ def await_leaders(nodes):
 
 
 def pin_leaders(nodes):
-    """Waits for leaders and keeps their lanes with them, where await_balance() lacks a member.
+    """Waits for leaders and keeps their lanes with them, where await_settled() lacks a member.
 
     Otherwise lanes return to their preferred leaders a few seconds after a restart, and each
     handover closes the connections whose CONNECT is unanswered.
@@ -48,20 +48,24 @@ def pin_leaders(nodes):
     await_leaders(nodes)
 
 
-def await_green(nodes):
-    def is_green(node):
-        return (replication_of(node) or {}).get("settled") and node.status()["health"] == "green"
-    wait_until(lambda: all(map(is_green, nodes)), SETTLE_SECONDS, "all replicas")
+def await_settled(nodes):
+    """Waits until each node reports a healthy cluster, in which no replica or leader will move."""
+    def is_settled(node):
+        try:
+            code, status = node.api("GET", "/v1/status")
+        except OSError:
+            return False
+        state = code == 200 and status.get("cluster", {}).get("state")
+        return state == "healthy" and status["health"] == "green"
+    wait_until(lambda: all(map(is_settled, nodes)), SETTLE_SECONDS, "a settled cluster")
 
 
-def await_balance(nodes):
-    """Waits until the nodes are green and lead equal shares, so that no further handover is due."""
-    def is_balanced(node):
+def lead_equal_shares(nodes):
+    """Returns true if these nodes lead all lanes in equal shares, as each of them sees it."""
+    def sees_equal_shares(node):
         shares = sorted(each["lanes"] for each in node.get("/v1/nodes")["nodes"])[-len(nodes):]
         return sum(shares) == 256 and shares[-1] - shares[0] <= 1
-    await_green(nodes)
-    wait_until(lambda: all(map(is_balanced, nodes)), SETTLE_SECONDS, "equal shares of leaders")
-    await_leaders(nodes)
+    return all(map(sees_equal_shares, nodes))
 
 
 def await_upgradable(nodes):
@@ -79,13 +83,6 @@ def wipe(node):
     node.data.mkdir()
 
 
-def await_settled(nodes):
-    """Waits until the nodes are linked and, if they are replicated, until no handover is due."""
-    await_links(nodes)
-    if any(map(replication_of, nodes)):
-        await_balance(nodes)
-
-
 @contextlib.contextmanager
 def settled_cluster(is_replicated, settings="", sections="", prepare=lambda nodes: None):
     """Runs three nodes. prepare(nodes) is called before they start."""
@@ -94,7 +91,7 @@ def settled_cluster(is_replicated, settings="", sections="", prepare=lambda node
         prepare(cluster.nodes)
         cluster.start()
         if is_replicated:
-            await_balance(cluster.nodes)
+            await_settled(cluster.nodes)
         yield cluster
 
 

@@ -6,7 +6,7 @@ import pytest
 
 from kafka_checks import await_drained, check, sections, send
 from narud_server import wait_until
-from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, wipe
+from replicated_cluster import ReplicatedCluster, await_settled, await_leaders, wipe
 
 CARS = [f"car{number}" for number in range(24)]
 
@@ -26,7 +26,7 @@ def test_each_record_is_in_kafka_once(kafka, servers, join, unique, fault):
     with contextlib.closing(made) as cluster:
         servers.extend(cluster.nodes)
         lost, *others = nodes = cluster.start().nodes
-        await_balance(nodes)
+        await_settled(nodes)
 
         def send_all(numbers):
             client = join(others[0])
@@ -54,7 +54,7 @@ def test_each_record_is_in_kafka_once(kafka, servers, join, unique, fault):
         send_all(range(200, 300))
         if fault == "freeze":
             lost.send_signal(signal.SIGCONT)
-            await_balance(nodes)
+            await_settled(nodes)
         send_all(range(300, 400))
         await_drained(others[0])
         assert check(committed(), dict.fromkeys(CARS, range(400))) == 0

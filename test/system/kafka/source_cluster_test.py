@@ -6,7 +6,7 @@ import pytest
 from cluster_actions import names_on
 from narud_server import wait_until
 from raw_mqtt import V5, keep
-from replicated_cluster import ReplicatedCluster, await_balance
+from replicated_cluster import ReplicatedCluster, await_settled
 
 
 @pytest.mark.unreplicated
@@ -40,7 +40,7 @@ def test_a_node_without_a_majority_leaves_the_consumer_group(kafka, servers, uni
               "session_timeout 6s\nto inbox\n")
     with contextlib.closing(ReplicatedCluster(sections=source)) as cluster:
         servers.extend(cluster.nodes)
-        await_balance(cluster.start().nodes)
+        await_settled(cluster.start().nodes)
         survivor, *lost = cluster.nodes
 
         def own_source():
@@ -51,7 +51,7 @@ def test_a_node_without_a_majority_leaves_the_consumer_group(kafka, servers, uni
         wait_until(lambda: "majority" in own_source()["last_error"], 30, "the source's stop")
         for node in lost:
             node.start()
-        await_balance(cluster.nodes)
+        await_settled(cluster.nodes)
 
         def reads_again():
             kafka.write(topic, [(f"car{number}", "unlock") for number in range(30)])

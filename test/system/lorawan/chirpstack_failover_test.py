@@ -9,7 +9,7 @@ from cluster_actions import lane_of, naru, number_of
 from command_devices import await_command, send_command
 from narud_server import wait_until
 from raw_mqtt import V5, Kind, keep
-from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, wipe
+from replicated_cluster import ReplicatedCluster, await_settled, await_leaders, wipe
 
 SETTINGS = "chirpstack true\nshards 1"
 RULES = f"{SECTIONS}stream downlinks\nrule downlinks\nfrom +/+/+/+/command/down\nto downlinks\n"
@@ -67,7 +67,7 @@ def test_a_crash(start_broker, join):
 def test_a_failover(join, servers, is_connected_there):
     with contextlib.closing(ReplicatedCluster(3, SETTINGS, RULES)) as cluster:
         servers.extend(cluster.nodes)
-        await_balance(cluster.start().nodes)
+        await_settled(cluster.start().nodes)
         eui = new_eui()
         number = cluster.nodes[0].get("/v1/lanes")["lanes"][lane_of(eui)]["node"]
         leader, *others = sorted(cluster.nodes, key=lambda node: number_of(node) != number)

@@ -8,7 +8,7 @@ import pytest
 from cluster_actions import groups_on, names_on
 from narud_server import wait_until
 from raw_mqtt import V5, Kind, Missing, keep
-from replicated_cluster import ReplicatedCluster, await_balance, await_leaders
+from replicated_cluster import ReplicatedCluster, await_settled, await_leaders
 
 BROKER_SETTINGS = "shards 2\nshared_subscription_strategy by_publisher"
 
@@ -151,7 +151,7 @@ def test_cars_leave_a_worker_that_went_offline_with_a_qos2_message(broker, join,
 def test_cars_keep_their_worker_and_order_across_a_failover(found, join, qos):
     cluster = ReplicatedCluster(3, BROKER_SETTINGS)
     found(cluster)
-    await_balance(cluster.nodes)
+    await_settled(cluster.nodes)
     leader, *others = cluster.nodes
     [group] = groups_on(leader, "t")
     workers = [join(node, V5, names_on(node, stem)[0], **options) for node in others

@@ -9,7 +9,7 @@ from bounds import HANG_SECONDS, below
 from cluster_actions import lane_of, naru, number_of
 from device_ca import refusal, set_template
 from narud_server import wait_until
-from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, wipe
+from replicated_cluster import ReplicatedCluster, await_settled, await_leaders, wipe
 
 
 class Fleet:
@@ -43,7 +43,7 @@ def nodes(ca, servers):
     """Three replicated nodes. The first leads the record set."""
     with contextlib.closing(ReplicatedCluster(3, ca.settings("shards 1"))) as cluster:
         servers.extend(cluster.nodes)
-        await_balance(cluster.start().nodes)
+        await_settled(cluster.start().nodes)
         leader = cluster.nodes[0].get("/v1/lanes")["lanes"][lane_of("$records")]["node"]
         yield sorted(cluster.nodes, key=lambda node: number_of(node) != leader)
 

@@ -9,7 +9,7 @@ from command_devices import report, send_command
 from device_ca import refusal, set_template
 from narud_server import Server
 from raw_mqtt import V5, Kind, Will, connect_packet, keep, let_quiet
-from replicated_cluster import ReplicatedCluster, await_balance
+from replicated_cluster import ReplicatedCluster, await_settled
 
 NOT_AUTHORIZED, ADMINISTRATIVE_ACTION = 0x87, 0x98
 OPTIONS = "aws_iot true\nclientid_suffix -ota\nclientid_suffix -nav\n"
@@ -75,7 +75,7 @@ def test_names_are_reserved_on_a_node_that_has_just_started(settings, servers, c
     with contextlib.closing(ReplicatedCluster(3, settings)) as cluster:
         servers.extend(cluster.nodes)
         first, second, third = cluster.start().nodes
-        await_balance(cluster.nodes)
+        await_settled(cluster.nodes)
         reclaim(first, second, ca, join, "car")
         ca.issue(first, "van")
         for node in cluster.nodes:

@@ -7,11 +7,10 @@ from urllib.parse import quote
 import pytest
 
 from certificates import Authority
-from cluster_actions import await_format
 from http_api import audit_records, client_of, run_naru, with_api
 from kafka_checks import Devices, await_drained, await_state, check, sink
 from narud_server import wait_until
-from replicated_cluster import ReplicatedCluster, await_balance
+from replicated_cluster import ReplicatedCluster, await_settled
 from scripted_http import Response
 from sink_destinations import STREAM, check_sink
 from sink_servers import KEY_ID, SECRET
@@ -156,7 +155,7 @@ def test_a_node_that_does_not_permit_the_sink_keeps_its_position(destination, se
     with contextlib.closing(ReplicatedCluster(3, settings, STREAM)) as cluster:
         servers.extend(cluster.nodes)
         first, second, odd = cluster.start().nodes
-        await_balance(await_format(cluster.nodes))
+        await_settled(cluster.nodes)
         define(second, definition(url=target.front.url))
         devices.send(first, 2)
         check_delivered(first, target, devices)

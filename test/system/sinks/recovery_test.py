@@ -11,7 +11,7 @@ from http_api import audit_records, run_naru
 from kafka_checks import Devices, await_drained, await_state, sink
 from kafka_destination import KAFKA_DESTINATIONS
 from narud_server import wait_until
-from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, wipe
+from replicated_cluster import ReplicatedCluster, await_settled, await_leaders, wipe
 from scripted_http import Response
 from sink_destinations import (DESTINATIONS, STREAM, check_sink, dead_letters, keys_and_numbers,
                                sections)
@@ -76,7 +76,7 @@ def start_nodes(start_broker, servers):
                 return [start_broker("", text)]
             cluster = stack.enter_context(contextlib.closing(ReplicatedCluster(sections=text)))
             servers.extend(cluster.nodes)
-            await_balance(cluster.start().nodes)
+            await_settled(cluster.start().nodes)
             probe = "POST", "/v1/sinks/main/rewind?to=0&dry_run=true"
             wait_until(lambda: cluster.nodes[-1].api(*probe)[0] == 200, 30, "format version 3")
             return cluster.nodes

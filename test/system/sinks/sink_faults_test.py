@@ -15,7 +15,7 @@ from file_destination import FILE_DESTINATIONS
 from kafka_checks import Devices, await_drained, await_state, send, sink
 from kafka_destination import KAFKA_DESTINATIONS, MESSAGE_BYTES_MAX
 from narud_server import wait_until
-from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, wipe
+from replicated_cluster import ReplicatedCluster, await_settled, await_leaders, wipe
 from sink_destinations import DESTINATIONS
 from sink_rejections import (
     FAILURE_BODIES,
@@ -190,7 +190,7 @@ def leader_freezes(target, nodes, devices):
         await_drained(nodes[1], 120)
     finally:
         nodes[0].send_signal(signal.SIGCONT)
-    await_balance(nodes)
+    await_settled(nodes)
 
 
 def faults_of(kind):
@@ -235,7 +235,7 @@ def test_the_acknowledged_records_are_delivered(
             target.is_shared = True
             servers.extend(cluster.nodes)
             subject = cluster.start().nodes
-            await_balance(subject)
+            await_settled(subject)
             broker = subject[1]
         else:
             subject = broker = start_broker("", sections)

@@ -11,7 +11,7 @@ from http_api import client_of, with_api
 from kafka_checks import await_drained
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, let_pass, wait_until
 from raw_mqtt import V5, Kind, Will, keep
-from replicated_cluster import ReplicatedCluster, await_balance, await_leaders, await_settled
+from replicated_cluster import ReplicatedCluster, await_leaders, await_settled
 
 CAR = "car1"
 NEIGHBOR = next(f"car1{n}" for n in range(9999) if lane_of(f"car1{n}") == lane_of(CAR))
@@ -243,7 +243,7 @@ def test_the_bytes_leave_every_replica_also_one_that_was_down(start_cluster, joi
     for node in nodes[:2]:
         await_scrub(node)
     nodes[2].start()
-    await_balance(nodes)
+    await_settled(nodes)
     await_scrub(nodes[2], 60)
     assert_erased(nodes[2])
     assert of_neighbor(nodes[2]) == before
@@ -278,8 +278,7 @@ def test_a_backup_from_before_the_scrub_has_the_erasure(start_broker, join, tmp_
 @pytest.mark.long
 def test_the_bytes_leave_the_logs_of_a_witness(found, join):
     nodes = found(ReplicatedCluster(own_lines=["", "", "cluster_witness true"])).nodes
-    await_balance(nodes[:2])
-    await_format(nodes)
+    await_settled(nodes)
     report(join(nodes[0]), CAR, SECRET)
     wait_until(lambda: files_with(nodes[2], SECRET))
     erase(nodes[0])

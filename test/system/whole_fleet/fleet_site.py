@@ -9,7 +9,7 @@ from http_api import await_record_set
 from narud_server import Server, wait_until
 from openapi_samples import Samples
 from protobuf_types import message_types
-from replicated_cluster import ReplicatedCluster, await_balance, await_leaders
+from replicated_cluster import ReplicatedCluster, await_settled, await_leaders
 from scripted_http import Response, ScriptedServer
 
 PATIENCE_SECONDS = 60  # Only a failing test waits this long.
@@ -139,7 +139,7 @@ class Site:
         for node in [node.launch() for node in self.nodes if node not in self.running()]:
             node.wait_for_ports()
         if self.is_cluster:
-            await_balance(self.nodes)
+            await_settled(self.nodes)
         for node in self.nodes:
             await_record_set(node)
 

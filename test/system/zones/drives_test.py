@@ -11,7 +11,7 @@ from cluster_actions import await_format
 from drive_model import DEFINITIONS, MARGIN_M, TRIP, Map, Plane, results
 from narud_server import wait_until
 from raw_mqtt import Client, Closed, Kind
-from replicated_cluster import await_green, await_leaders
+from replicated_cluster import await_settled, await_leaders
 from seeded_drives import make_drive, make_zones
 
 RULES = """
@@ -74,7 +74,7 @@ def deliver(nodes, drives, kills, choices):
         victim = victims.pop(round_number, None)
         if victim and live != nodes:
             next(node for node in nodes if node not in live).start()
-            await_green(nodes)
+            await_settled(nodes)
         for car in cars:
             car.send(choices.choice(live))
         if victim:
