@@ -1,6 +1,7 @@
 """Decides whether a command runs, runs it at most once, and queues its reply."""
 
 import dataclasses
+import errno
 import json
 import logging
 import os
@@ -105,7 +106,10 @@ class Commands:
         try:
             result = run_program(program, payload, self._settings.command_seconds)
         except OSError as error:
-            result = {"error": str(error)}
+            reason = f"{program} did not start: {error.strerror}"
+            if error.errno in (errno.ENOENT, errno.ENOEXEC):
+                reason += "; a script needs a first line such as #!/bin/sh, and Unix line ends"
+            result = {"error": reason}
         state = "succeeded" if result.get("exit") == 0 and "error" not in result else "failed"
         log.info("command %r (%s) has %s", command.run[1], command.name, state)
         self._store.end_run(make_reply(state, result))

@@ -13,6 +13,7 @@ from paho.mqtt.packettypes import PacketTypes
 
 from . import clock
 from .client import Client, make_properties
+from .readings import LIVE_MS
 
 TAG = "naru-request"
 PROMPT_MS = 5000  # And a second for each 2 KB.
@@ -63,6 +64,12 @@ class Confirmer:
         Raises NotPendingError if it must never run, and ConnectionError if it must not run now. It
         then stays unacknowledged, and the next connection brings it again if it is still valid.
         """
+        # A gateway's command arrives anew with each check, so live readings would starve it.
+        awaited_ms = 0 if is_answer(command) else received_ms
+
+        def is_behind(at_ms: int) -> bool:
+            return self._has_backlog(max(awaited_ms, at_ms - LIVE_MS))
+
         while True:
             if not is_answer(command):
                 answer, since_ms = self._request(command) or (command, received_ms)
@@ -71,10 +78,10 @@ class Confirmer:
             else:
                 raise ConnectionError(f"the command on {command.topic} has waited")
             deadline_ms = deadline_of(answer, since_ms)
-            if not user_property(answer, "naru-guarded") or not self._has_backlog(since_ms):
+            if not user_property(answer, "naru-guarded") or not is_behind(since_ms):
                 return deadline_ms
             # The guard has not seen the last readings, and must be checked again after them.
-            while not self.is_closed and self._has_backlog(clock.uptime_ms()):
+            while not self.is_closed and is_behind(clock.uptime_ms()):
                 if deadline_ms is not None and clock.uptime_ms() >= deadline_ms:
                     return deadline_ms
                 time.sleep(0.1)

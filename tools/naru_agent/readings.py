@@ -42,10 +42,10 @@ def claimed_age_ms(reading: Message) -> int | None:
     return age if age >= LIVE_MS else None
 
 
-def has_backlog(store: Store, at_ms: int) -> bool:
-    """Returns True if a reading is left that was no longer live at that uptime."""
+def has_backlog(store: Store, until_ms: int) -> bool:
+    """Returns True if a reading is left that was taken up to that uptime."""
     oldest = store.oldest(True, 1)
-    return any(one.boot_id != clock.BOOT_ID or at_ms - one.uptime_ms >= LIVE_MS for one in oldest)
+    return any(one.boot_id != clock.BOOT_ID or one.uptime_ms <= until_ms for one in oldest)
 
 
 def dated_payload(reading: Message) -> str:
@@ -57,12 +57,17 @@ def dated_payload(reading: Message) -> str:
     return f'{reading.payload[:-1]}{"," if fields else ""}"{TIME_FIELD}":{time_ms}}}'
 
 
+def refuse_constant(name: str) -> None:
+    """Python's parser accepts NaN and Infinity, and the broker's does not."""
+    raise ValueError(f"{name} is not valid JSON; omit the field, or send null")
+
+
 def take_line(store: Store, line: bytes) -> str:
     try:
         if len(line) > LINE_BYTES:
             raise ValueError(f"a reading can have {LINE_BYTES} bytes")
         text = line.decode("utf-8-sig").strip()
-        if not isinstance(json.loads(text), dict):
+        if not isinstance(json.loads(text, parse_constant=refuse_constant), dict):
             return "error: a reading must be a JSON object"
         store.queue_reading(text)
     except (ValueError, RecursionError, sqlite3.Error) as error:

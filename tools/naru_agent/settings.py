@@ -1,6 +1,7 @@
 """The agent's configuration file."""
 
 import dataclasses
+import os
 import re
 import tomllib
 from pathlib import Path
@@ -31,8 +32,8 @@ class Settings:
 
 def split_address(address: str) -> tuple[str, int]:
     host, _, port = address.rpartition(":")
-    if not host or not port.isdecimal() or not 0 < int(port) < 65536:
-        raise ValueError(f"the broker {address!r} must be HOST:PORT")
+    if not host or "/" in host or not port.isdecimal() or not 0 < int(port) < 65536:
+        raise ValueError(f"{address!r} in brokers must be HOST:PORT")
     return host.strip("[]"), int(port)
 
 
@@ -62,6 +63,9 @@ def read_settings(path: Path) -> Settings:
             raise ValueError("brokers needs at least one address")
         if (settings.cert_file or settings.key_file) and not settings.ca_file:
             raise ValueError("cert_file and key_file need ca_file, which turns TLS on")
+        for key in "ca_file", "cert_file", "key_file":
+            if (file := values.get(key)) and not os.access(file, os.R_OK):
+                raise ValueError(f"{key} {file} is missing, or the agent's user cannot read it")
     except ValueError as error:
         raise ValueError(f"{path}: {error}") from None
     return settings

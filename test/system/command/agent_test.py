@@ -62,6 +62,13 @@ class Agent:
         words = [self.program, "send", "--socket", self.directory / "in"]
         return subprocess.run(words, input=text, capture_output=True, text=True, check=False)
 
+    def take(self, reading):
+        """Returns as soon as the agent has stored the reading."""
+        with socket.socket(socket.AF_UNIX) as link:
+            link.connect(str(self.directory / "in"))
+            link.sendall(reading.encode() + b"\n")
+            assert link.recv(100) == b"ok\n"
+
     def close(self):
         if self.process:
             self.process.send_signal(signal.SIGKILL)
@@ -244,6 +251,38 @@ def test_a_guard_sees_the_whole_backlog(start_broker, agent):
     assert (outcome(broker, path)[0], agent.runs()) == ("rejected", [])
 
 
+def test_a_guard_sees_a_reading_that_was_taken_just_before_the_command(start_broker, agent):
+    broker = start_broker("", DEFAULT_SECTIONS + STATE_RULE)
+    agent.start(broker.port)
+    for _ in range(3):
+        report(broker, "car", speed=0)
+        agent.take('{"speed": 80}')
+        path = send(broker, "note", guard={"condition": "speed = 0", "max_age_s": 600})
+        assert (outcome(broker, path)[0], agent.runs()) == ("rejected", [])
+
+
+def test_a_steady_flow_of_readings_holds_up_no_guarded_command(start_broker, agent):
+    broker = start_broker("", DEFAULT_SECTIONS + STATE_RULE)
+    report(broker, "car", speed=0)
+    agent.start(broker.port)
+    send(broker, "note", guard={"condition": "speed = 0", "max_age_s": 600})
+    wait_until(lambda: agent.take('{"n": 1}') or agent.runs(), 60, "the run")
+
+
+def test_a_failed_measurement_is_refused(own_broker, agent):
+    agent.start(own_broker.port)
+    sent = agent.send('{"celsius": NaN}')
+    assert sent.returncode == 1 and "NaN is not valid JSON" in sent.stderr
+
+
+@pytest.mark.parametrize("script", ["#!/bin/sh\r\ntrue\r\n", "true\n"])
+def test_a_script_that_cannot_start_is_explained(own_broker, agent, script):
+    (agent.directory / "commands" / "note").write_text(script)
+    agent.start(own_broker.port)
+    state, result = outcome(own_broker, send(own_broker, "note"))
+    assert state == "failed" and "#!/bin/sh" in result["error"]
+
+
 def test_the_next_broker_is_tried_with_a_certificate(start_broker, own_broker, agent):
     ca = Authority(agent.directory)
     certificate, key = ca.issue("broker", "localhost")
@@ -256,7 +295,8 @@ def test_the_next_broker_is_tried_with_a_certificate(start_broker, own_broker, a
 
 
 @pytest.mark.parametrize(
-    "wrong", [{"pasword": "a"}, {"brokers": "a:1"}, {"device": ""}, {"command_seconds": True}]
+    "wrong", [{"pasword": "a"}, {"brokers": "a:1"}, {"device": ""}, {"command_seconds": True},
+              {"brokers": ["mqtt://localhost:1"]}, {"ca_file": "missing"}]
 )
 def test_a_wrong_setting_is_named(agent, wrong):
     agent.start(1, **wrong)
