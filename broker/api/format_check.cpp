@@ -9,6 +9,7 @@
 #include "broker/api/commands/campaign.hpp"
 #include "broker/api/devices/device_filter.hpp"
 #include "broker/api/records/record_routes.hpp"
+#include "broker/api/records/zone_json.hpp"
 #include "broker/config/rule_format.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 
@@ -50,7 +51,7 @@ Result<void> needs_of_watch(const HttpRequest& request, FormatVersion version) {
 
 Result<void> needs_of_zone(const HttpRequest& request, FormatVersion version) {
   const bool is_packed = request.body.size() > zone_record_bytes_max ||
-                         parse_json(request.body).value_or(Json{}).contains("packed");
+                         parse_json_except_shapes(request.body).value_or(Json{}).contains("packed");
   return require_feature(version, is_packed ? Feature::packed_zones : Feature::alerts);
 }
 

@@ -25,6 +25,10 @@ void check_document(BytesView text) {
   const Bytes written = dump_exact_json(*json);
   const auto again = parse_exact_json(written, scan_depth_max);
   NARU_CHECK(again && dump_exact_json(*again) == written && is_same_json(*json, *again));
+  if (json->is_object() && !json->empty()) {
+    const auto outline = parse_exact_json_except(text, json->begin().key(), scan_depth_max);
+    NARU_CHECK(outline && parse_exact_json(dump_exact_json(*outline), scan_depth_max) == again);
+  }
   if (kind_of_json(written.front()) != JsonSpan::Kind::number) return;
   NARU_CHECK(text.find(written) != BytesView::npos);
   const auto whole = as_whole_number(*json);

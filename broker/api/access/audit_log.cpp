@@ -8,6 +8,7 @@
 
 #include "broker/api/call/audit_message.hpp"
 #include "broker/api/call/control.hpp"
+#include "broker/api/records/zone_json.hpp"
 #include "broker/net/http/no_throw.hpp"
 #include "broker/session/publish/publisher.hpp"
 #include "broker/shard/shard_core.hpp"
@@ -71,7 +72,7 @@ std::optional<Json> AuditLog::begin(const HttpRequest& request, BytesView operat
   Json record{{"at", control_.wall()},           {"caller", request.caller},
               {"address", request.peer.address}, {"operation", operation},
               {"method", request.method},        {"target", request.target}};
-  if (auto body = shows_body ? parse_json(request.body) : std::nullopt) {
+  if (auto body = shows_body ? parse_json_except_shapes(request.body) : std::nullopt) {
     record["body"] = audited_fields(std::move(*body), true);
   }
   return record;
@@ -82,7 +83,7 @@ awaitable<void> AuditLog::finish(Json record, const HttpResponse* response) {
   record["status"] = response->status;
   // The broker chooses the id of a command that was sent without one.
   if (response->status == 201) {
-    const auto created = parse_json(response->body);
+    const auto created = parse_json_except_shapes(response->body);
     if (created && created->contains("id")) record["id"] = created->at("id");
   }
   const Bytes text = dump(record);

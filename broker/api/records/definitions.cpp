@@ -11,6 +11,7 @@
 #include "broker/api/records/record_calls.hpp"
 #include "broker/api/records/record_mirror.hpp"
 #include "broker/api/records/record_routes.hpp"
+#include "broker/api/records/zone_json.hpp"
 #include "broker/auth/password_hash.hpp"
 #include "broker/config/alert_catalog.hpp"
 #include "broker/config/definitions.hpp"
@@ -47,7 +48,7 @@ const DefinitionKind& kind_in(const HttpRequest& request) {
 
 Json definition_json(const RecordSet::Entry& entry) {
   Json json{{"name", entry.name}};
-  json.update(parse_json(entry.value).value_or(Json::object()));
+  json.update(parse_json_except_shapes(entry.value).value_or(Json::object()));
   json.erase("password_hash");
   return json;
 }
@@ -94,7 +95,7 @@ Result<Bytes> definition_record(const HttpRequest& request) {
     return Error{Errc::invalid, "a name must be 1 to 256 bytes of UTF-8"};
   }
   if (kind_in(request).kind == storage::user_kind) return user_record(request.body);
-  auto body = parse_json(request.body);
+  auto body = parse_json_except_shapes(request.body);
   if (!body || !body->is_object()) return Error{Errc::invalid, "the body must be a JSON object"};
   if (body->value("name", Json{}) == Json(name)) body->erase("name");  // As GET returns it.
   body->erase("problem");

@@ -61,6 +61,17 @@ std::optional<MaskedText> mask_numbers(BytesView text, int depth_max) {
   return masked;
 }
 
+std::vector<std::uint8_t> without_white_space(BytesView json) {
+  std::vector<std::uint8_t> compact;
+  compact.reserve(json.size());
+  while (!json.empty()) {
+    const BytesView token = json.substr(0, token_size(json));
+    json.remove_prefix(token.size());
+    if (token.front() > ' ') compact.insert(compact.end(), token.begin(), token.end());
+  }
+  return compact;
+}
+
 Document exact_number(BytesView digits) {
   Document plain = Document::parse(digits, nullptr, false);
   if (plain.is_number() && plain.dump() == digits) return plain;
@@ -159,7 +170,7 @@ void append_exact(Bytes& out, const Document& json) {
     return;
   }
   if (json.is_binary()) {
-    for (const std::uint8_t digit : json.get_binary()) out.push_back(static_cast<char>(digit));
+    out.append(json.get_binary().begin(), json.get_binary().end());
     return;
   }
   out.push_back(json.is_object() ? '{' : '[');
@@ -182,6 +193,18 @@ std::optional<Document> parse_exact_json(BytesView text, int depth_max) {
   DocumentBuilder builder{masked->numbers};
   if (!Document::sax_parse(masked->text, &builder)) return std::nullopt;
   return std::optional<Document>{std::in_place, builder.take()};
+}
+
+std::optional<Document> parse_exact_json_except(BytesView text, const Bytes& member,
+                                                int depth_max) {
+  const JsonSpan skipped = json_value_at(text, {member});
+  if (skipped.kind != JsonSpan::Kind::object) return parse_exact_json(text, depth_max);
+  const auto at = static_cast<std::size_t>(skipped.raw.data() - text.data());
+  Bytes rest{text.substr(0, at)};
+  rest.append("null").append(text.substr(at + skipped.raw.size()));
+  std::optional<Document> document = parse_exact_json(rest, depth_max);
+  if (document) (*document)[member] = Document::binary(without_white_space(skipped.raw));
+  return document;
 }
 
 Bytes dump_exact_json(const Document& json) {

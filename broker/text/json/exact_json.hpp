@@ -21,6 +21,10 @@ namespace naru::broker {
 
 // Returns nothing if the text is not JSON, or nests more than `depth_max` arrays and objects.
 std::optional<nlohmann::ordered_json> parse_exact_json(BytesView text, int depth_max);
+// The same, but an object under the top-level name `member` is only scanned. It is held as a binary
+// value with its compact text, which is much cheaper than its document.
+std::optional<nlohmann::ordered_json> parse_exact_json_except(BytesView text, const Bytes& member,
+                                                              int depth_max);
 
 // Returns compact JSON. Bytes that are not UTF-8 become replacement characters.
 Bytes dump_exact_json(const nlohmann::ordered_json& json);

@@ -21,6 +21,16 @@ TEST_CASE("JSON numbers are written as they were read", "[json]") {
         R"({"a":2.20,"b":3.30})");
 }
 
+TEST_CASE("An excepted object is checked and compacted, but gets no document", "[json]") {
+  const BytesView text = "{\"a\": 1, \"b\": {\"c d\": [1.50,\n true]}, \"e\": {}}";
+  const auto json = parse_exact_json_except(text, "b", 8).value_or(nullptr);
+  CHECK(json.at("b").is_binary());
+  CHECK(json.at("e").is_object());
+  CHECK(dump_exact_json(json) == R"({"a":1,"b":{"c d":[1.50,true]},"e":{}})");
+  CHECK(parse_exact_json_except(text, "a", 8).value_or(nullptr).at("a") == 1);
+  CHECK_FALSE(parse_exact_json_except(R"({"b": {"c": 1 2}})", "b", 8).has_value());
+}
+
 TEST_CASE("A repeated name keeps its first place and its last value", "[json]") {
   const BytesView text = R"({"z":1,"a":{"z":[],"z":{}},"z":2,"":null,"\u007a":[3]})";
   CHECK(dump_exact_json(parse_exact_json(text, 3).value_or(nullptr)) ==
