@@ -59,7 +59,9 @@ std::optional<Finding> check_binding(const ListenerConfig& listener, std::vector
     Binding binding = binding_of(listener, *each);
     const int error = try_binding(*each, binding.interface);
     if (error == EADDRINUSE) {
-      finding = {Kind::notice, "the port is in use; stop the other program before the start"};
+      finding = {
+          Kind::notice,
+          "the port is in use; unless this broker has it, stop the other program before the start"};
     } else if (error == EACCES) {
       finding = {Kind::notice, "ports below 1024 need CAP_NET_BIND_SERVICE at the start"};
     } else if (error != 0) {

@@ -41,8 +41,8 @@ Error failure(const ListenerConfig& listener, std::string_view what) {
   std::string text = title_of(listener) + std::string{what} + ": " + std::strerror(error);
   if (error == EADDRINUSE) {
     text +=
-        "; another program is listening on that port: stop it, or choose another port with "
-        "'listener PORT'";
+        "; another program or another listener of this configuration has that port: run "
+        "narud --check to see which, or choose another port with 'listener PORT'";
   }
   if (error == EACCES) text += "; ports below 1024 need CAP_NET_BIND_SERVICE";
   return {Errc::busy, text};

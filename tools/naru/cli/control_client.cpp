@@ -133,8 +133,8 @@ Result<std::string> find_socket(const std::string& given) {
       Errc::unavailable,
       "no broker's control socket found (tried " + tried + "); " +
           (is_named ? "check that the path matches api_socket and that the broker is running"
-                    : "start one with `narud --data ./var`, or name its socket with "
-                      "--socket")};
+                    : "start the service with `systemctl start naru` or a trial broker with "
+                      "`narud --data ./var`, or name its socket with --socket")};
 }
 
 Error with_remedy(Error error, const char* remedy) {
