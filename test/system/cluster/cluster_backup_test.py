@@ -2,13 +2,14 @@
 
 import json
 import shutil
+import subprocess
 import time
 
 import pytest
 
 from cluster_actions import await_format, await_problem, naru, run_naru
 from command_devices import await_command, send_command, take_commands
-from narud_server import DEFAULT_SECTIONS, wait_until
+from narud_server import DEFAULT_SECTIONS, naru_binary, wait_until
 from raw_mqtt import V5, keep
 from replicated_cluster import ReplicatedCluster, await_settled
 from sleepers import Sleepers
@@ -63,6 +64,8 @@ def test_a_cluster_is_restored_with_its_commands_held(
     node = found(cluster).nodes[-1]
     assert "restore" in await_problem(node, "2 commands are held")
     wait_until(lambda: node.api("DELETE", "/v1/devices/van/commands/unlock")[0] != 503, 60)
+    if is_replicated:  # A list of all lanes is refused if handovers keep interrupting it.
+        await_settled([node], health="red")
 
     def list_held():
         listed = json.loads(naru(node, "--json", "held"))["commands"]
@@ -94,6 +97,18 @@ def test_a_damaged_backup_of_a_cluster_restores_nothing(start_cluster, tmp_path)
     refusal = run_naru(node, "cluster", "restore", backup, "--data", volume)
     assert refusal.returncode != 0 and "checksum" in refusal.stderr
     assert [each.name for each in volume.iterdir()] == ["lost+found"]
+
+
+@pytest.mark.parametrize("target, warns", [("card", True), ("ssd", False)])
+def test_a_restore_warns_if_the_service_uses_other_data(own_broker, tmp_path, target, warns):
+    naru(own_broker, "store", "backup", tmp_path / "backup")
+    (tmp_path / "etc/naru").mkdir(parents=True)
+    (tmp_path / "etc/naru/naru.conf").write_text(f"persistence_location {tmp_path}/ssd\n")
+    done = subprocess.run(
+        ["unshare", "-m", "sh", "-c", f'mount --bind {tmp_path}/etc /etc && exec "$@"', "sh",
+         naru_binary(), "store", "restore", tmp_path / "backup", "--data", tmp_path / target],
+        capture_output=True, text=True, check=True, timeout=60)
+    assert ("the service will not use this data" in done.stderr) == warns
 
 
 def test_one_store_is_restored_with_its_commands_held(start_broker, join, tmp_path):

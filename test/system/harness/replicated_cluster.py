@@ -48,7 +48,7 @@ def pin_leaders(nodes):
     await_leaders(nodes)
 
 
-def await_settled(nodes):
+def await_settled(nodes, health="green"):
     """Waits until each node reports a healthy cluster, in which no replica or leader will move."""
     def is_settled(node):
         try:
@@ -56,7 +56,7 @@ def await_settled(nodes):
         except OSError:
             return False
         state = code == 200 and status.get("cluster", {}).get("state")
-        return state == "healthy" and status["health"] == "green"
+        return state == "healthy" and status["health"] == health
     wait_until(lambda: all(map(is_settled, nodes)), SETTLE_SECONDS, "a settled cluster")
 
 

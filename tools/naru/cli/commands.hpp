@@ -14,6 +14,8 @@ class App;
 
 namespace naru::tools {
 
+inline constexpr const char* service_config = "/etc/naru/naru.conf";
+
 void add_status_command(CLI::App& app, Invocation& invocation);
 void add_nodes_command(CLI::App& app, Invocation& invocation);
 void add_lanes_command(CLI::App& app, Invocation& invocation);

@@ -17,7 +17,6 @@ namespace {
 using broker::Problem;
 
 constexpr long file_is_wrong = 422;  // The status of it.
-constexpr const char* usual_file = "/etc/naru/naru.conf";
 
 Outcome run_reload(ControlClient& broker, bool json) {
   const auto answer =
@@ -136,7 +135,7 @@ Outcome run_reference(const Invocation& invocation) {
 CLI::App* add_on_file(CLI::App& config, Invocation& invocation, const char* name, const char* help,
                       Outcome (*run)(const Invocation&, const std::string&)) {
   CLI::App* command = config.add_subcommand(name, help);
-  const auto file = std::make_shared<std::string>(usual_file);
+  const auto file = std::make_shared<std::string>(service_config);
   add_nonempty(*command, "file", "FILE", *file, "Configuration file")->capture_default_str();
   command->callback([&invocation, file, run] {
     invocation.run = [&invocation, file, run] { return run(invocation, *file); };

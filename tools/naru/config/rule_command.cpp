@@ -27,7 +27,7 @@ namespace {
 constexpr const char* which_rules = "`naru rule list` lists them";
 
 struct RuleOptions {
-  std::string config = "/etc/naru/naru.conf";
+  std::string config = service_config;
   std::string topic;
   std::string client_id = "tester", username;
   unsigned qos = 1;

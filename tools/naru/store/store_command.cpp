@@ -6,6 +6,7 @@
 
 #include "broker/app/store/backup.hpp"
 #include "broker/app/store/cluster_restore.hpp"
+#include "broker/config/config_file.hpp"
 #include "storage/tables/packing_store.hpp"
 #include "storage/tables/row_places.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
@@ -67,6 +68,17 @@ void print_held_commands(const broker::BackupFacts& restored) {
               std::to_string(restored.held_commands) + ". After the start, decide with naru held");
 }
 
+// The service would start with its old data, and the restore would seem to have worked.
+void warn_unless_service_uses(const std::string& data) {
+  const broker::ConfigOutcome service = broker::load_config(service_config);
+  const std::string& used = service.config.persistence_location;
+  if (std::error_code ignored; !service.ok() || std::filesystem::equivalent(used, data, ignored))
+    return;
+  print_error("the service will not use this data: " + std::string{service_config} +
+              " has persistence_location " + used +
+              "; to restore the service, pass that as --data");
+}
+
 Outcome run_restore(const Invocation& invocation, const StoreOptions& options) {
   const auto restored =
       broker::restore_backup(options.directory, options.data, options.holds_commands);
@@ -90,6 +102,7 @@ Outcome run_restore(const Invocation& invocation, const StoreOptions& options) {
         "--data " +
         options.data + "' reads every row");
   }
+  warn_unless_service_uses(options.data);
   return ExitCode::done;
 }
 
@@ -105,6 +118,7 @@ Outcome run_cluster_restore(const Invocation& invocation, const StoreOptions& op
       "start this node first, and then the others with empty data directories; restore on no other "
       "node");
   print_held_commands(*restored);
+  warn_unless_service_uses(options.data);
   return ExitCode::done;
 }
 
