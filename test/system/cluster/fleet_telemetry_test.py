@@ -37,8 +37,9 @@ class Fleet:
         self.serial += rounds
 
     def check(self, node):
-        records = node.records("telemetry")
         for name in CARS:
+            # A read of all keys never ends if the vans write faster than it reads.
+            records = node.records("telemetry", f"from=earliest&limit=1000&key={name}")
             own = [json.loads(each["payload"])["serial"] for each in records if each["key"] == name]
             assert own == list(range(1, self.serial + 1))
             state = node.get(f"/v1/devices/{name}/state")

@@ -14,6 +14,7 @@ from feature_items import feature_settings
 from narud_server import STATE_RULE, Server
 from release_files import extract
 from released_cluster import await_released_cluster
+from replicated_cluster import await_settled
 from replicated_fixture import make_nodes, start_all
 from store_fixture import SECTIONS, pack
 
@@ -70,5 +71,7 @@ def opened_archive(stem, kind, servers, settings=""):
         for index, node in enumerate(nodes):
             (ca.directory / str(index)).replace(node.data)
             naru(node, "store", "check", "--data", node.data)
-        start(nodes)
+        start_all(nodes)
+        if len(nodes) > 1:
+            await_settled(nodes)
         yield nodes[-1], ca

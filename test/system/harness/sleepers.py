@@ -3,6 +3,8 @@
 from raw_mqtt import V5, Kind, connect_packet, keep, subscribe_packet
 
 TOPIC = "to/all"
+# Under TSan, many large deliveries stall a node until it loses lanes, and with them open CONNECTs.
+WOKEN_AT_ONCE = 10
 
 
 class Sleepers:
@@ -35,8 +37,10 @@ class Sleepers:
         """Returns the first queued payload by name, for the sessions that still exist."""
         names = names or self.names
         found = {}
-        for client, name in zip(self._connect(node, names), names, strict=True):
-            if client.connack.session_present:
-                found[name] = client.take(60).payload
-            client.disconnect()
+        for first in range(0, len(names), WOKEN_AT_ONCE):
+            some = names[first:first + WOKEN_AT_ONCE]
+            for client, name in zip(self._connect(node, some), some, strict=True):
+                if client.connack.session_present:
+                    found[name] = client.take(60).payload
+                client.disconnect()
         return found
