@@ -34,7 +34,7 @@ std::string minority_problem(const ReplicationStatus& status);
 std::string link_problem(const ReplicationStatus& status);
 // Returns "healthy" once the cluster has settled, "rebalancing" while all members work but replicas
 // or leaders have yet to move, "degraded" while all lanes serve without some member, or "outage".
-// `is_changing` is set while an operator's lane moves or a rise of the format version are pending.
+// `is_changing` is set while lane moves, a rise of the format version or definitions are pending.
 std::string_view cluster_state(const std::vector<MemberFacts>& members,
                                const std::optional<ReplicationStatus>& status, bool is_changing);
 std::vector<std::string> replication_problems(const ReplicationStatus& status);

@@ -9,11 +9,19 @@
 #include "broker/api/call/control.hpp"
 #include "broker/api/call/replication_facts.hpp"
 #include "broker/api/cluster/cluster_routes.hpp"
+#include "broker/config/alert_catalog.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {
 
 namespace {
+
+bool is_changing(Control& control, bool is_replicated) {
+  const bool has_moves = control.lanes() != nullptr && control.lanes()->moving().waiting != 0;
+  const auto catalog = control.alerts();
+  const bool awaits_definitions = is_replicated && catalog && !catalog->is_confirmed;
+  return has_moves || awaits_definitions || control.format().can_rise();
+}
 
 Json member_json(const MemberFacts& member) {
   Json json;
@@ -61,8 +69,7 @@ std::vector<std::uint16_t> list_format_holders(const FormatFacts& format,
 Json cluster_json(Control& control) {
   const std::vector<MemberFacts> members = control.members();
   const std::optional<ReplicationStatus> status = control.replication();
-  const bool has_moves = control.lanes() != nullptr && control.lanes()->moving().waiting != 0;
-  Json json{{"state", cluster_state(members, status, has_moves || control.format().can_rise())},
+  Json json{{"state", cluster_state(members, status, is_changing(control, status.has_value()))},
             {"replicated", status.has_value()}};
   if (!status) json["notice"] = unreplicated_notice;
   const auto self = std::ranges::find(members, "self", &MemberFacts::state);

@@ -270,6 +270,7 @@ def test_a_trial_is_bounded(start_broker, join):
 
 
 @pytest.mark.long
+@pytest.mark.heavy  # Three nodes each load five zones of 5,000 polygons.
 def test_every_node_answers_for_the_cluster(servers, join):
     with contextlib.closing(ReplicatedCluster(3, f"shards 1\n{SETTINGS}")) as cluster:
         servers.extend(cluster.nodes)
