@@ -88,7 +88,7 @@ def command_timer(nodes):
                 for n in range(30)]
         for number, car in enumerate(cars):
             car.client_id = f"probe{number}"
-            car.connect(car.client_id, **keep(V5))
+            car.connect(car.client_id, keep_alive=0, **keep(V5))  # The cars send no PINGREQ.
             take_commands(car)
 
         def command(car):
