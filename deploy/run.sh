@@ -109,6 +109,7 @@ as_root() {
 
 source "$root/deploy/packages.sh"
 source "$root/deploy/build_jobs.sh"
+source "$root/deploy/build_time.sh"
 
 install_packages() {
   local missing
@@ -128,20 +129,16 @@ install_packages() {
 
 # --------------------------------------------------------------------- build
 
-# The first build takes this many minutes of one core of a 2.6 GHz Xeon.
-build_cpu_minutes=13
-
 say_build_time() {
-  local jobs minutes
-  if [ -x "$bin/narud" ] && [ -x "$bin/naru" ]; then
+  local jobs samples seconds
+  jobs=$(build_jobs)
+  samples=$(samples_to_build "$root/build/release" narud naru)
+  if [ "$samples" -eq 0 ]; then
     say "compiling what has changed"
     return
   fi
-  jobs=$(build_jobs)
-  minutes=$(((build_cpu_minutes + jobs - 1) / jobs))
-  [ "$minutes" -ge 2 ] || minutes=2  # The longest file takes a minute by itself.
-  say "compiling $jobs files at a time: the first build takes about $minutes minutes on a 2.6 GHz"
-  say "server, and several times as long on a Raspberry Pi"
+  seconds=$((samples * $(measure_pace "$jobs") / 1000))
+  say "compiling with $jobs jobs: about $(in_minutes "$seconds") at this machine's present pace"
 }
 
 build() {

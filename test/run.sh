@@ -7,7 +7,7 @@
 #   test/run.sh --list
 #
 #   (nothing)     build and test the product; it stops at the first stage that fails
-#   --ci          the gate: also the linters, -Werror and ASan, and a skipped test fails it
+#   --ci          the gate: also the linters, -Werror, planted faults and ASan; a skip fails it
 #   --quick       the gate's source checks, release build, unit tests and system tests
 #   --long        these groups of long tests, or all of them
 #   --only        only these stages, in the gate's size or with --long in their full size
@@ -84,11 +84,11 @@ STAGES=(
 )
 
 SOURCE_CHECKS="tidy format lint dashboard"
-PRODUCT_TESTS="unit simulator cluster-simulator replica-simulator operator-simulator planted-faults
-               system browser deployment kill-loop power-loop kafka sinks faults demo"
+PRODUCT_TESTS="unit simulator cluster-simulator replica-simulator operator-simulator
+               system browser deployment kill-loop power-loop kafka sinks faults"
 QUICK="$SOURCE_CHECKS build-release unit system"
 DEFAULT="build-release $PRODUCT_TESTS"
-GATE="$SOURCE_CHECKS build-release fuzz-targets $PRODUCT_TESTS
+GATE="$SOURCE_CHECKS build-release fuzz-targets $PRODUCT_TESTS planted-faults demo
       build-asan system-asan whole-fleet-asan"
 
 # The groups of --long: name | stages. NAME:K/N is the Kth of N parts of a stage.
@@ -157,6 +157,8 @@ LOGS=build/test-logs
 JOBS=$(nproc)
 SELF=$PWD/test/run.sh
 
+source deploy/build_jobs.sh
+source deploy/build_time.sh
 source test/runner/counting.sh
 source test/runner/install.sh
 source test/runner/stages.sh
@@ -274,6 +276,17 @@ install_packages() {
   done
 }
 
+# The default stages wait for timers, and compute for as long as so many samples take to compile.
+print_estimate() {
+  local waiting_seconds=420 test_samples=250 pace build tests
+  cmake --preset release -Wno-dev > /dev/null 2>&1 || return 0  # The first stage shows the error.
+  pace=$(measure_pace "$(build_jobs)")
+  build=$(($(samples_to_build build/release all) * pace / 1000))
+  tests=$((waiting_seconds + test_samples * pace / 1000))
+  echo "at this machine's present pace: about $(in_minutes $build) to compile new files," \
+    "and $(in_minutes $tests) to test"
+}
+
 unknown() {
   echo "there is no $1 '$2'; see test/run.sh --list" >&2
   exit 2
@@ -336,6 +349,7 @@ if [ $install != never ] && ! install_packages; then
   exit 1
 fi
 [ $install != only ] || exit 0
+[ "${lists[*]}" != "$DEFAULT" ] || print_estimate
 SECONDS=0
 for stages in "${lists[@]}"; do run_stages "$stages"; done
 finish

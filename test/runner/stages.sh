@@ -44,7 +44,7 @@ build() {
   local preset=$1
   shift
   cmake --preset "$preset" -Wno-dev &&
-    cmake --build --preset "$preset" --parallel "$JOBS" ${1:+--target "$@"}
+    cmake --build --preset "$preset" --parallel "$(build_jobs)" ${1:+--target "$@"}
 }
 
 # ---- source
@@ -269,11 +269,11 @@ pytest_against() {
   needs "$NARUD" "$NARU" && run_pytest "$2" --timeout "$(by_mode 180 600)" "${@:3}"
 }
 
-# sanitized PRESET MARKS [ARGUMENT...]: with --long, every test that can run under a sanitizer,
-# except those of sanitized_floods.
+# sanitized PRESET WORKERS MARKS [ARGUMENT...]: with --long, every test that can run under a
+# sanitizer, except those of sanitized_floods.
 sanitized() {
-  pytest_against "$1" $((2 * JOBS)) "${FUNCTIONAL[@]}" "${@:3}" \
-    -m "$(by_mode "$2 and not slow" 'not unsanitized') and not (flood or heavy)"
+  pytest_against "$1" "$2" "${FUNCTIONAL[@]}" "${@:4}" \
+    -m "$(by_mode "$3 and not slow" 'not unsanitized') and not (flood or heavy)"
 }
 
 # Floods and heavy tests need the machine to themselves, so they run one at a time.
@@ -284,7 +284,7 @@ sanitized_floods() {
 with_asan_on_one_shard() { NARU_FRONT_HOP=encode NARU_SHARDS=1 with_asan "$@"; }
 
 # The gate runs the tests of publishing, QoS 2, takeover, shared subscriptions and streams.
-stage_system_asan() { with_asan_on_one_shard sanitized asan 'core and threads'; }
+stage_system_asan() { with_asan_on_one_shard sanitized asan $((2 * JOBS)) 'core and threads'; }
 stage_floods_asan() { with_asan_on_one_shard sanitized_floods asan; }
 
 # The test chooses its own number of shards.
@@ -309,10 +309,12 @@ stage_unit_tsan() {
 
 with_tsan_on_two_shards() { NARU_SHARDS=2 with_tsan "$@"; }
 
-# Part 2 has the tests with "cluster" in their path or name, and part 1 the others.
+# Part 2 has the tests with "cluster" in their path or name, and part 1 the others. Under TSan,
+# three replicated nodes take most of a core. With less, they miss their leases and elections.
 stage_system_tsan() {
-  local parts=('' 'not cluster' cluster)
-  with_tsan_on_two_shards sanitized tsan threads -k "${parts[${1:-0}]}"
+  local parts=('' 'not cluster' cluster) workers=$JOBS
+  [ "${1:-0}" -ne 1 ] || workers=$((2 * JOBS))
+  with_tsan_on_two_shards sanitized tsan "$workers" threads -k "${parts[${1:-0}]}"
 }
 
 stage_floods_tsan() { with_tsan_on_two_shards sanitized_floods tsan; }
