@@ -11,6 +11,14 @@
 #include "broker/fleet/device/state_condition.hpp"
 
 namespace naru::broker {
+
+// TimeRule names it, so it needs linkage too. g++ 14 crashes otherwise.
+struct TimeGrant {
+  GrantedTimes times;
+  Bytes token_id;
+  bool is_over = false;  // Set once the range has ended.
+};
+
 namespace {
 
 using TimeRefusal = std::optional<HttpResponse>;
@@ -63,12 +71,6 @@ TimeRefusal narrow_new_command(HttpRequest& request, const GrantedTimes& times, 
 }
 
 // ---- responses: each returns false if nothing may be shown -------------------------------------
-
-struct TimeGrant {
-  GrantedTimes times;
-  Bytes token_id;
-  bool is_over = false;  // Set once the range has ended.
-};
 
 bool has_granted_time(const Json& object, const char* field, const TimeGrant& grant) {
   const auto time = object.find(field);
