@@ -123,7 +123,7 @@ TEST_CASE("Of a batch that is refused only what is unfit becomes a dead letter",
   stage.refused.offsets = {12, 20};
   stage.run();
   CHECK_THAT(stage.buried,
-             Catch::UnorderedEquals(std::vector<SinkPlace>{{3, 12}, {3, 20}, {7, 12}}));
+             Catch::Matchers::UnorderedEquals(std::vector<SinkPlace>{{3, 12}, {3, 20}, {7, 12}}));
   CHECK(stage.core->counters().buried == 3);
   std::vector<std::uint64_t> fit = all_up_to(30);
   std::erase(fit, 12);
