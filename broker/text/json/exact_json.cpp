@@ -41,34 +41,43 @@ bool needs_mask(BytesView token) {
   return is_json(token);  // An invalid number stays, so that the library rejects it.
 }
 
-std::optional<MaskedText> mask_numbers(BytesView text, int depth_max) {
-  MaskedText masked;
-  masked.text.reserve(text.size());
+// Returns false as soon as the text nests deeper than `depth_max`.
+template <class Visit>
+bool visit_tokens(BytesView text, int depth_max, Visit visit) {
   int depth = 0;
   while (!text.empty()) {
     const BytesView token = text.substr(0, token_size(text));
     text.remove_prefix(token.size());
     if (token == "[" || token == "{") ++depth;
     if (token == "]" || token == "}") --depth;
-    if (depth > depth_max) return std::nullopt;
+    if (depth > depth_max) return false;
+    visit(token);
+  }
+  return true;
+}
+
+std::optional<MaskedText> mask_numbers(BytesView text, int depth_max) {
+  MaskedText masked;
+  masked.text.reserve(text.size());
+  const bool fits = visit_tokens(text, depth_max, [&](BytesView token) {
     if (needs_mask(token)) {
       masked.text.append(std::to_string(masked.numbers.size())).append(".0");
       masked.numbers.push_back(token);
     } else {
       masked.text.append(token);
     }
-  }
+  });
+  if (!fits) return std::nullopt;
   return masked;
 }
 
-std::vector<std::uint8_t> without_white_space(BytesView json) {
+std::optional<std::vector<std::uint8_t>> without_white_space(BytesView json, int depth_max) {
   std::vector<std::uint8_t> compact;
   compact.reserve(json.size());
-  while (!json.empty()) {
-    const BytesView token = json.substr(0, token_size(json));
-    json.remove_prefix(token.size());
+  const bool fits = visit_tokens(json, depth_max, [&](BytesView token) {
     if (token.front() > ' ') compact.insert(compact.end(), token.begin(), token.end());
-  }
+  });
+  if (!fits) return std::nullopt;
   return compact;
 }
 
@@ -199,11 +208,13 @@ std::optional<Document> parse_exact_json_except(BytesView text, const Bytes& mem
                                                 int depth_max) {
   const JsonSpan skipped = json_value_at(text, {member});
   if (skipped.kind != JsonSpan::Kind::object) return parse_exact_json(text, depth_max);
+  auto compact = without_white_space(skipped.raw, depth_max - 1);
+  if (!compact) return std::nullopt;
   const auto at = static_cast<std::size_t>(skipped.raw.data() - text.data());
   Bytes rest{text.substr(0, at)};
   rest.append("null").append(text.substr(at + skipped.raw.size()));
   std::optional<Document> document = parse_exact_json(rest, depth_max);
-  if (document) (*document)[member] = Document::binary(without_white_space(skipped.raw));
+  if (document) (*document)[member] = Document::binary(std::move(*compact));
   return document;
 }
 

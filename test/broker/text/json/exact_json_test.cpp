@@ -29,6 +29,8 @@ TEST_CASE("An excepted object is checked and compacted, but gets no document", "
   CHECK(dump_exact_json(json) == R"({"a":1,"b":{"c d":[1.50,true]},"e":{}})");
   CHECK(parse_exact_json_except(text, "a", 8).value_or(nullptr).at("a") == 1);
   CHECK_FALSE(parse_exact_json_except(R"({"b": {"c": 1 2}})", "b", 8).has_value());
+  CHECK(parse_exact_json_except(R"({"b": {"c": []}})", "b", 3).has_value());
+  CHECK_FALSE(parse_exact_json_except(R"({"b": {"c": []}})", "b", 2).has_value());
 }
 
 TEST_CASE("A repeated name keeps its first place and its last value", "[json]") {
