@@ -1,6 +1,7 @@
 """One backup of a whole cluster becomes a new cluster of any size."""
 
 import json
+import os
 import shutil
 import subprocess
 import time
@@ -99,6 +100,7 @@ def test_a_damaged_backup_of_a_cluster_restores_nothing(start_cluster, tmp_path)
     assert [each.name for each in volume.iterdir()] == ["lost+found"]
 
 
+@pytest.mark.skipif(os.geteuid() != 0, reason="mounts a directory")
 @pytest.mark.parametrize("target, warns", [("card", True), ("ssd", False)])
 def test_a_restore_warns_if_the_service_uses_other_data(own_broker, tmp_path, target, warns):
     naru(own_broker, "store", "backup", tmp_path / "backup")

@@ -35,10 +35,10 @@ def stopped_nodes(kind, host, settings=""):
         yield nodes, ca
 
 
-def start(nodes):
+def start(nodes, await_cluster=await_released_cluster):
     start_all(nodes)
     if len(nodes) > 1:
-        await_released_cluster(nodes)
+        await_cluster(nodes)
 
 
 def write_archives(stem, version, write, settings=""):
@@ -71,7 +71,5 @@ def opened_archive(stem, kind, servers, settings=""):
         for index, node in enumerate(nodes):
             (ca.directory / str(index)).replace(node.data)
             naru(node, "store", "check", "--data", node.data)
-        start_all(nodes)
-        if len(nodes) > 1:
-            await_settled(nodes)
+        start(nodes, await_settled)
         yield nodes[-1], ca

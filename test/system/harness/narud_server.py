@@ -282,8 +282,10 @@ class Server:
         """Every record from that position on, however many answers it takes."""
         page = self.get(f"/v1/streams/{stream}/records?{query}")
         records = page["records"]
+        filters = [each for each in query.split("&") if not each.startswith(("from=", "limit="))]
         while page["more"]:
-            page = self.get(f"/v1/streams/{stream}/records?limit=1000&from={page['cursor']}")
+            rest = "&".join([*filters, "limit=1000", f"from={page['cursor']}"])
+            page = self.get(f"/v1/streams/{stream}/records?{rest}")
             records += page["records"]
         return records
 
