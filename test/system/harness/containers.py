@@ -67,10 +67,10 @@ class Container:
         self.root.mkdir(parents=True)
         self.process = None
 
-    def _as_user(self, command):
+    def _as_user(self, root, command):
         variables = [f"{name}={value}" for name, value in self.environment.items()]
         return ["env", "-i", *variables, shutil.which("chroot"),
-                f"--userspec={instruction('USER')}", str(self.root), *command]
+                f"--userspec={instruction('USER')}", str(root), *command]
 
     def start(self, command):
         root, layers = self.root, self.directory / "layers"
@@ -81,7 +81,8 @@ class Container:
         for inside, outside in self.mounts.items():
             steps += [f"install -D /dev/null {root}{inside}" if outside.is_file()
                       else f"mkdir -p {root}{inside}", f"mount --rbind {outside} {root}{inside}"]
-        steps += [f"mount -o remount,bind,ro {root}", "exec " + shlex.join(self._as_user(command))]
+        steps += [f"mount -o remount,bind,ro {root}",
+                  "exec " + shlex.join(self._as_user(root, command))]
         with open(self.directory / "log", "ab") as log:
             self.process = subprocess.Popen(
                 ["nsenter", f"--net=/run/netns/{self.network}", "unshare", "--mount", "sh", "-ec",
@@ -89,8 +90,9 @@ class Container:
 
     def exec_prefix(self):
         """Returns the words that run the command after them inside the container."""
-        return ["nsenter", "--target", str(self.process.pid), "--mount", "--net",
-                *self._as_user([])]
+        # Entering the mount namespace would leave a chroot in which the tests run.
+        return ["nsenter", "--target", str(self.process.pid), "--net",
+                *self._as_user(f"/proc/{self.process.pid}/root", [])]
 
     def run(self, *command, check=True, given=None):
         """As `docker exec`."""
