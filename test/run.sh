@@ -7,7 +7,7 @@
 #   test/run.sh --list
 #
 #   (nothing)     build and test the product; it stops at the first stage that fails
-#   --ci          the gate: also the linters, -Werror, planted faults and ASan; a skip fails it
+#   --ci          the gate: more tests, the linters, -Werror and ASan; a skip fails it
 #   --quick       the gate's source checks, release build, unit tests and system tests
 #   --long        these groups of long tests, or all of them
 #   --only        only these stages, in the gate's size or with --long in their full size
@@ -85,11 +85,11 @@ STAGES=(
 
 SOURCE_CHECKS="tidy format lint dashboard"
 PRODUCT_TESTS="unit simulator cluster-simulator replica-simulator operator-simulator
-               system browser deployment kill-loop power-loop kafka sinks faults"
+               system browser kill-loop power-loop kafka"
 QUICK="$SOURCE_CHECKS build-release unit system"
 DEFAULT="build-release $PRODUCT_TESTS"
-GATE="$SOURCE_CHECKS build-release fuzz-targets $PRODUCT_TESTS planted-faults demo
-      build-asan system-asan whole-fleet-asan"
+GATE="$SOURCE_CHECKS build-release fuzz-targets $PRODUCT_TESTS deployment sinks faults
+      planted-faults demo build-asan system-asan whole-fleet-asan"
 
 # The groups of --long: name | stages. NAME:K/N is the Kth of N parts of a stage.
 LONG=(

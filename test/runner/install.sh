@@ -107,14 +107,14 @@ install_for_product_tests() {
     install_node_modules && install_linearizability_checker &&
     install_python_packages test/system/requirements.txt build/python --no-deps &&
     install_python_packages test/system/api/requirements.txt build/schemathesis --no-deps &&
-    install_python_packages test/system/containers/requirements.txt build/kubernetes --no-deps &&
-    tools/dashboard install > "$LOGS/npm.log" 2>&1 && install_deployment_tools &&
+    tools/dashboard install > "$LOGS/npm.log" 2>&1 &&
     install_kafka build/kafka && install_sink_servers && install_aws_sdks &&
     install_python_packages test/system/lorawan/requirements.txt build/lorawan --no-deps \
       --no-binary chirpstack-api
 }
 
 install_tools() {
-  install_debian_packages test/tool_packages.txt &&
+  install_debian_packages test/tool_packages.txt && install_deployment_tools &&
+    install_python_packages test/system/containers/requirements.txt build/kubernetes --no-deps &&
     install_python_packages tools/requirements.txt build/linters
 }
