@@ -146,7 +146,8 @@ IOStatus SpareFileSystem::NewWritableFile(const std::string& name,
     if (listing_) new_files_.push_back(name);
   }
   IOStatus done = target()->NewWritableFile(name, options, result, debug);
-  if (!is_vital(name)) return done;
+  // A checkpoint writes files with the same names into a directory of its own.
+  if (!is_vital(name) || !name.starts_with(directory_ + '/')) return done;
   if (done.IsNoSpace() && give_up_spare()) {
     done = target()->NewWritableFile(name, options, result, debug);
   }

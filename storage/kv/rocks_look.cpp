@@ -6,7 +6,9 @@
 #include <filesystem>
 #include <utility>
 
+#include <rocksdb/utilities/debug.h>
 #include "storage/kv/mem_kv.hpp"
+
 #include "storage/kv/rocks_kv_parts.hpp"
 
 namespace naru::storage {
@@ -136,6 +138,26 @@ bool RocksLook::has_lost_writes() const {
   return SyncMark::is_ahead(parts_->directory, parts_->db->GetLatestSequenceNumber());
 }
 
+// An iterator stops at the first bad blob. GetAllKeyVersions() reads only the tables.
+void RocksLook::each_readable(Family family, BytesView from, BytesView to,
+                              const HiddenRow& visit) const {
+  constexpr std::size_t step_keys = 1'000;
+  std::vector<rocksdb::KeyVersion> versions;
+  for (Bytes next{from};;) {
+    const rocksdb::Status listed = rocksdb::GetAllKeyVersions(
+        parts_->db.get(), parts_->families[static_cast<std::size_t>(family)], to_slice(next),
+        to_slice(to), step_keys, &versions);
+    if (!listed.ok() || versions.empty()) return;
+    for (const rocksdb::KeyVersion& each : versions) {
+      if (each.user_key < next) continue;  // An older version.
+      if (!to.empty() && each.user_key >= to) return;
+      next = each.user_key + '\0';
+      const auto row = get(family, each.user_key, Reach::disk);
+      if (row && *row && !visit(each.user_key, row->value_or(""), true)) return;
+    }
+  }
+}
+
 void RocksLook::each_hidden(Family family, BytesView from, BytesView to, BytesView error,
                             const HiddenRow& visit) const {
   std::vector<rocksdb::LiveFileMetaData> tables;
@@ -143,7 +165,7 @@ void RocksLook::each_hidden(Family family, BytesView from, BytesView to, BytesVi
   const auto damaged = std::ranges::find_if(tables, [error](const auto& table) {
     return error.find('/' + table.relative_filename) != BytesView::npos;
   });
-  if (damaged == tables.end()) return;
+  if (damaged == tables.end()) return each_readable(family, from, to, visit);
   rocksdb::ReadOptions read;
   read.table_filter = [damaged](const rocksdb::TableProperties& table) {
     return table.orig_file_number != damaged->file_number;  // Its deleted ranges still apply.

@@ -41,6 +41,7 @@ std::string damage_problem(const Config& config, const NodeStore& store,
     return problem +
            "; restore a backup, or stop narud and run `naru store repair` to go on without that "
            "data";
+  problem += "; if this is the last copy, stop narud and run `naru store repair --last-copy`";
   if (!is_total) return problem.append(refill_remedy);
   if (config.store_on_corrupt != OnCorrupt::refuse) return problem.append(new_store_remedy);
   return problem +

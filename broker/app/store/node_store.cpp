@@ -67,7 +67,9 @@ std::vector<std::string> find_set_aside(const std::string& data_directory, const
 std::string corrupt_store_text(const std::string& aside, bool has_replicas) {
   if (has_replicas) {
     return "the store was corrupt and was moved to " + aside +
-           "; the other nodes refill this one. Check the disk, and then delete that directory";
+           "; the other nodes refill this one. Check the disk, and delete that directory once the "
+           "cluster is healthy. If no other node has the data, stop narud, put it back in place of "
+           "the new store, and run `naru store repair --last-copy`";
   }
   return "the store was corrupt and was moved to " + aside +
          "; this node started empty: " + what_is_lost +

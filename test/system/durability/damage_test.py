@@ -6,6 +6,7 @@ import subprocess
 
 import pytest
 from cluster_actions import await_problem, lane_of, names_on, naru, run_naru
+from command_devices import send_command
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, Server, wait_until
 from replicated_cluster import await_settled
 from small_disk import SmallDisk
@@ -15,15 +16,29 @@ REPORTS = list(range(4300))  # A start reads only the records after the first ma
 VERIFYING = "store_verify_interval 1s"
 
 
+def stopped(node):
+    node.restart().terminate()  # The start moves the log into tables and blob files.
+    return node
+
+
 def flip_bit(node, suffix):
     """Stops the node, and damages an old record in a table or a blob file."""
-    node.restart()  # Moves the log into such files.
-    node.terminate()
+    stopped(node)
     files = [each for each in node.data.glob(f"store/*.{suffix}") if is_of_streams(each)]
     path = max(files, key=lambda each: each.stat().st_size)
     data = bytearray(path.read_bytes())
     data[len(data) // 3] ^= 1
     path.write_bytes(data)
+
+
+def damage_and_repair(node, family, intact=frozenset()):
+    """Damages the first block of the family's tables, except those in `intact`."""
+    for path in set(node.data.glob("store/*.sst")) - intact:
+        data = bytearray(path.read_bytes())
+        if b"name" + family in data:
+            data[20] ^= 1
+            path.write_bytes(data)
+    return run_naru(node, "store", "repair", "--data", node.data, "--yes")
 
 
 def fill(node, car="car0"):
@@ -61,14 +76,52 @@ def test_a_repair_keeps_the_records_of_intact_tables(start_broker, size, family)
     intact = set(node.restart().data.glob("store/*.sst"))
     send_reports(node, range(1000, 1100), size, cars=50)
     node.restart().terminate()
-    [path] = [each for each in set(node.data.glob("store/*.sst")) - intact
-              if b"name" + family in each.read_bytes()]
-    data = bytearray(path.read_bytes())
-    data[20] ^= 1
-    path.write_bytes(data)
-    repair = run_naru(node, "store", "repair", "--data", node.data, "--yes")
+    repair = damage_and_repair(node, family, intact)
     assert repair.returncode == 0 and "unreadable" in repair.stderr
     assert set(stored_numbers(node.start())) >= set(range(1000))
+
+
+def test_a_repair_keeps_the_records_between_damaged_blob_files(start_broker):
+    node = start_broker()
+    for part in range(10), range(10, 13), range(13, 100):
+        send_reports(node, part, 4200)
+        node.restart()
+    node.terminate()
+    first, _, last = sorted(node.data.glob("store/*.blob"))
+    for path in first, last:
+        data = path.read_bytes()
+        path.write_bytes(data[:40] + bytes(len(data) - 80) + data[-40:])
+    naru(node, "store", "repair", "--data", node.data, "--yes")
+    assert stored_numbers(node.start()) == [10, 11, 12]
+
+
+def test_a_repair_keeps_the_definitions_and_holds_the_commands(start_broker):
+    node = start_broker()
+    naru(node, "stream", "set", "kept", "--retention", "30d")
+    send_command(node, "car", "unlock", guard={"condition": "speed = 0", "max_age_s": 60})
+    repair = damage_and_repair(stopped(node), b"stream")
+    assert repair.returncode == 0
+    await_problem(node.start(), "held")
+    assert node.api("PUT", "/v1/streams/kept", {})[0] == 200  # 201 would create it.
+    assert "API tokens" in repair.stderr
+
+
+def test_a_repair_does_not_start_the_time_again(start_broker):
+    node = start_broker()
+    send_command(node, "car", "unlock")
+    if damage_and_repair(stopped(node), b"meta").returncode == 0:  # The log had the time.
+        await_problem(node.start(), "held")
+    else:
+        assert not list(node.data.glob("store.*"))
+
+
+def test_a_backup_is_not_taken_for_a_deleted_log(start_broker, tmp_path):
+    node = start_broker(VERIFYING)
+    send_reports(node, range(10))
+    naru(node, "store", "backup", tmp_path / "copy")
+    passes = node.log().count("store_verified") + 3
+    wait_until(lambda: node.log().count("store_verified") >= passes, 30, "the passes")
+    assert "store_log_deleted" not in node.log()
 
 
 def test_damage_that_a_backup_meets_reaches_the_status(start_broker, tmp_path):

@@ -15,6 +15,7 @@
 #include "tools/naru/cli/output.hpp"
 #include "tools/naru/cli/time_argument.hpp"
 #include "tools/naru/store/readable_rows.hpp"
+#include "tools/naru/store/repair_safeguards.hpp"
 #include "tools/naru/store/store_check.hpp"
 #include "tools/naru/store/store_dump.hpp"
 #include "tools/naru/store/store_repair.hpp"
@@ -33,6 +34,7 @@ struct StoreOptions {
   bool holds_commands = false;
   bool is_cluster = false;
   bool is_confirmed = false;
+  bool is_last_copy = false;
 };
 using Options = std::shared_ptr<StoreOptions>;
 
@@ -153,13 +155,14 @@ Outcome run_check(const Invocation& invocation, const StoreOptions& options) {
 }
 
 Outcome run_repair(const Invocation& invocation, const StoreOptions& options) {
-  const auto repair = repair_store(options.data, options.is_confirmed);
+  const auto repair = repair_store(options.data, options.is_confirmed, options.is_last_copy);
   if (!repair) return repair.error();
   for (const auto& [damage, from, to] : repair->gaps) {
     const std::string first = place_of_row(damage.family, from),
                       last = place_of_row(damage.family, to);
     print_error("unreadable: " + first + (first == last ? "" : ", up to " + last));
   }
+  for (const std::string& each : describe_side_effects(repair->gaps)) print_error(each);
   const bool is_intact = repair->gaps.empty();
   print_leaves(
       Json{{"damaged", repair->gaps.size()}, {"repaired", options.is_confirmed && !is_intact}},
@@ -305,6 +308,8 @@ void add_store_command(CLI::App& app, Invocation& invocation) {
                          "Delete the rows that damage has made unreadable", options, run_repair);
   repair->footer("Example: naru store repair --data /var/lib/naru --yes");
   repair->add_flag("--yes", options->is_confirmed, "Delete them; without it, only list them");
+  repair->add_flag("--last-copy", options->is_last_copy,
+                   "Repair a replica that no other node can refill");
   add_data(repair, options);
 }
 

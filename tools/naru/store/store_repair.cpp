@@ -18,7 +18,7 @@
 #include "storage/tables/meta.hpp"
 #include "storage/tables/packing_store.hpp"
 #include "storage/tables/schema.hpp"
-#include "storage/tables/stream_packs.hpp"
+#include "tools/naru/store/repair_safeguards.hpp"
 #include "tools/naru/store/store_check.hpp"
 
 namespace naru::tools {
@@ -41,10 +41,21 @@ bool has_other_replicas(const storage::KvStore& store) {
              cluster::lane_replicas);
 }
 
-// Only the streams' compactions never read a deleted blob.
-bool can_delete(const ReadableRows::Gap& gap) {
-  return gap.damage.family == storage::Family::stream &&
-         storage::ReadError::kind_of(gap.damage.text) == ErrorKind::damaged_blob;
+// The search for a gap's end can pass intact rows, if they lie between two damaged blobs.
+std::vector<ReadableRows::Gap> exact_gaps(const storage::RocksLook& store, Gaps found) {
+  std::vector<ReadableRows::Gap> gaps;
+  for (const ReadableRows::Gap& gap : found) {
+    Bytes from = gap.from;
+    const auto end_before = [&](BytesView key, BytesView /*value*/, bool /*is_current*/) {
+      if (!store.scan(gap.damage.family, from, key)->status())
+        gaps.push_back({gap.damage, from, Bytes{key}});
+      from = Bytes{key} + '\0';
+      return true;
+    };
+    if (is_in_blobs(gap)) store.each_readable(gap.damage.family, gap.from, gap.to, end_before);
+    gaps.push_back({gap.damage, from, gap.to});
+  }
+  return gaps;
 }
 
 // The old store is kept as hard links, since a short blob file still has most of its records. That
@@ -83,12 +94,6 @@ Result<void> store_states(const std::string& directory) {
   return rows.commit(unit.rows, storage::Durability::synced);
 }
 
-// An older version of any other row could bring back a cancelled command or a revoked credential.
-bool holds_records(storage::Family family, BytesView key) {
-  return (family == storage::Family::stream && storage::StreamRecordKey::parse(key)) ||
-         (family == storage::Family::log && key.starts_with(storage::tail_block_tag));
-}
-
 Result<void> copy_readable(const storage::RocksLook& from, const std::string& directory) {
   constexpr std::size_t batch_bytes = 1 << 20;
   const auto store = open_for_repair(directory);
@@ -111,7 +116,8 @@ Result<void> copy_readable(const storage::RocksLook& from, const std::string& di
     const storage::Family family = gap.damage.family;
     from.each_hidden(family, gap.from, gap.to, gap.damage.text,
                      [&](BytesView key, BytesView value, bool is_current) {
-                       if (is_current || holds_records(family, key)) copy(family, key, value);
+                       if (is_current || is_safe_if_outdated(family, key, value))
+                         copy(family, key, value);
                        return step.has_value();
                      });
   }
@@ -124,22 +130,23 @@ Result<void> copy_readable(const storage::RocksLook& from, const std::string& di
 
 // The directories are exchanged in one step, since a start without a store would make an empty one.
 Result<void> replace_store(const storage::RocksLook& rows, const std::string& directory,
-                           const std::string& aside) {
+                           const StoreRepair& repair) {
   const std::string copy = directory + ".repairing";
   std::error_code ignored;
   std::filesystem::remove_all(copy, ignored);
   Result<void> step = copy_readable(rows, copy);
+  if (step) step = apply_safeguards(copy, repair.gaps);
   if (step &&
       ::renameat2(AT_FDCWD, copy.c_str(), AT_FDCWD, directory.c_str(), RENAME_EXCHANGE) != 0)
     step = Error{Errc::io, "cannot replace " + directory + ": " + std::strerror(errno)};
-  if (step) return broker::backup_files::rename_synced(copy, aside);
+  if (step) return broker::backup_files::rename_synced(copy, repair.old_store);
   std::filesystem::remove_all(copy, ignored);
   return step;
 }
 
 }  // namespace
 
-Result<StoreRepair> repair_store(const std::string& data, bool is_confirmed) {
+Result<StoreRepair> repair_store(const std::string& data, bool is_confirmed, bool is_last_copy) {
   const std::string directory = data + "/store";
   // The new files would belong to another user, and narud could not open them.
   if (struct stat owner{};
@@ -157,16 +164,16 @@ Result<StoreRepair> repair_store(const std::string& data, bool is_confirmed) {
     const auto rows = readable.scan(static_cast<storage::Family>(n), {}, {});
     while (rows->valid()) rows->next();
   }
-  StoreRepair repair{readable.gaps()};
+  StoreRepair repair{exact_gaps(**store, readable.gaps())};
   if (repair.gaps.empty()) return repair;
   for (const ReadableRows::Gap& gap : repair.gaps) {
     if (storage::ReadError::kind_of(gap.damage.text) == ErrorKind::other)
       return Error{Errc::io, gap.damage.text};
   }
-  if (has_other_replicas(readable))
+  if (!is_last_copy && has_other_replicas(readable))
     return Error{Errc::refused,
                  "this store is a replica, so nothing need be lost; start narud, and the other "
-                 "nodes refill it"};
+                 "nodes refill it. If no other node has the data, add --last-copy"};
   if (const auto node = storage::next_incarnation(**store, 0); !node) return node.error();
   if (!is_confirmed) return repair;
   // The newest records may be among the lost ones, and their offsets must not be used again.
@@ -174,11 +181,13 @@ Result<StoreRepair> repair_store(const std::string& data, bool is_confirmed) {
   if (!step) return step.error();
   repair.old_store =
       directory + broker::repaired_mark + std::to_string(SystemClock{}.wall() / 1'000);
-  if (std::ranges::all_of(repair.gaps, can_delete) && !broker::has_unsynced_writes(data)) {
+  // Only the streams' compactions never read a deleted blob.
+  if (std::ranges::all_of(repair.gaps, is_in_blobs) && !broker::has_unsynced_writes(data)) {
     store->reset();
     step = delete_gaps(directory, repair);
+    if (step) step = apply_safeguards(directory, repair.gaps);
   } else {
-    step = replace_store(**store, directory, repair.old_store);
+    step = replace_store(**store, directory, repair);
     store->reset();
   }
   if (step) step = store_states(directory);

@@ -17,7 +17,7 @@ struct StoreRepair {
   std::string old_store{};  // Where the damaged store is kept, unless it is empty.
 };
 
-// Unless `is_confirmed` is set, it only finds the gaps.
-Result<StoreRepair> repair_store(const std::string& data, bool is_confirmed);
+// Unless `is_confirmed` is set, it only finds the gaps. A replica needs `is_last_copy`.
+Result<StoreRepair> repair_store(const std::string& data, bool is_confirmed, bool is_last_copy);
 
 }  // namespace naru::tools
