@@ -7,8 +7,9 @@ namespace naru::broker {
 
 namespace {
 constexpr Millis source_commit_every{100};
-constexpr Seconds hold_after{1};  // Without room for a record.
-constexpr Seconds silent_for{5};  // Longer is a stall.
+constexpr Seconds hold_after{1};      // Without room for a record.
+constexpr Seconds silent_for{5};      // Longer is a stall.
+constexpr Seconds join_time_max{60};  // A group can wait 45 s for a member that has died.
 }  // namespace
 
 // ---- state -------------------------------------------------------------------------------------
@@ -28,12 +29,15 @@ void SourceCore::judge(Instant now) {
   }
   wait_until(reached_at_ + silent_for);
   if (!why.empty()) return enter(State::stalled, why, now);
-  if (has_answered_) enter(State::receiving, {}, now);
+  if (has_joined_) return enter(State::receiving, {}, now);
+  if (state_ == State::stalled || now >= since_ + join_time_max)
+    enter(State::stalled,
+          "the consumer group has not admitted this node; check Kafka's topic __consumer_offsets",
+          now);
 }
 
 void SourceCore::on_reached(bool reached, Instant now) {
   if (reached) {
-    has_answered_ = true;
     reached_at_ = now;
     trouble_.clear();
   }
@@ -51,6 +55,7 @@ void SourceCore::on_joined(const std::vector<SourcePlace>& committed) {
     of.run = ++runs_;
     of.done = of.next = of.committed = each.offset;
   }
+  has_joined_ = true;
   fault_.clear();
 }
 

@@ -128,7 +128,7 @@ class SourceCore {
   State state_ = State::connecting;
   Instant since_{}, reached_at_{}, taken_at_{}, commit_at_{}, deadline_ = Instant::never();
   Bytes last_error_, trouble_, fault_, failure_;
-  bool has_answered_ = false, holds_ = false;
+  bool has_joined_ = false, holds_ = false;
   std::map<std::int32_t, Partition> partitions_;
   std::uint64_t runs_ = 0, under_way_ = 0;
   SourceCounters counters_;

@@ -129,7 +129,11 @@ void FileTarget::take_up_all() {
     while (sync_directory(at) && at != at.parent_path()) at = at.parent_path();
   }
   std::vector<fs::path> found;
-  fs::recursive_directory_iterator at{settings_.directory, failure};
+  // A directory that narud cannot read, such as a volume's lost+found, has none of its files.
+  fs::recursive_directory_iterator at{settings_.directory,
+                                      fs::directory_options::skip_permission_denied, failure};
+  if (!failure && ::access(settings_.directory.c_str(), R_OK) != 0)
+    failure.assign(errno, std::generic_category());
   for (; !failure && at != fs::recursive_directory_iterator{}; at.increment(failure)) {
     const std::string name = at->path().filename();
     if (name.starts_with("." + settings_.stem + "-") && name.ends_with(part_end)) {

@@ -30,7 +30,8 @@ bool OrphanParts::is_foreign_part(const std::string& name) const {
 void OrphanParts::scan() {
   foreign_.clear();
   std::error_code error;
-  std::filesystem::recursive_directory_iterator at{directory_, error};
+  std::filesystem::recursive_directory_iterator at{
+      directory_, std::filesystem::directory_options::skip_permission_denied, error};
   for (; !error && at != std::filesystem::recursive_directory_iterator{}; at.increment(error)) {
     if (is_foreign_part(at->path().filename())) foreign_.push_back(at->path());
   }

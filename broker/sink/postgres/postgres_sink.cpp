@@ -44,6 +44,11 @@ class Postgres final : public SinkService {
         traits_{{}, setup.limits(), {}, true, !setup.config.columns.empty()},
         table_(setup.require(setup.config.destination, "table NAME"), layout_.columns()),
         connection_(setup.require(setup.config.url, "url URL"), setup.config.timeout) {
+    for (const TableColumn& column : layout_.columns()) {
+      if (column.name.size() > 63)
+        setup.fail("columns: PostgreSQL cuts the name " + column.name +
+                   " after 63 bytes; rename it with 'as'");
+    }
     const auto server = PgConnection::describe(setup.config.url);
     if (!server) setup.fail("url: " + server.error().text);
     traits_.target = (server ? *server : "") + ' ' + setup.config.destination;

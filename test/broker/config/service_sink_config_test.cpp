@@ -88,6 +88,10 @@ TEST_CASE("An error in a sink to a service names its line and no secret", "[conf
           {"postgres", "url SECRET\ntable t", 4, "expected postgresql://"},
           {"postgres", "url postgresql://u:a@SECRET@h/d\ntable t", 4, "%40"},
           {"postgres", "url dbname=d\ntable t\ncolumns key", 6, "already has a column"},
+          {"postgres",
+           "url dbname=d\ntable t\ncolumns "
+           "vehicle_powertrain_traction_battery_state_of_charge_current_energy",
+           6, "63 bytes"},
           {"kinesis", "region r\nstream_name s\nbatch_records 501", 6, "500"},
           {"sqs", "queue_url https://h/1/q", 2, "has no 'region"},
       }));

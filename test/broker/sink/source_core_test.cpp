@@ -242,4 +242,17 @@ TEST_CASE("A source follows a partition whose offsets start again", "[source]") 
   CHECK(source.core.counters().lost == 0);
 }
 
+TEST_CASE("A source receives only once it has joined its group", "[sink]") {
+  SourceCore core{{}, Rng{1}};
+  const Instant start{};
+  core.begin(start);
+  core.on_reached(true, start);
+  CHECK(core.state() == SourceCore::State::connecting);
+  core.on_reached(true, start + Seconds{60});
+  CHECK(core.state() == SourceCore::State::stalled);
+  core.on_joined({});
+  core.on_reached(true, start + Seconds{61});
+  CHECK(core.state() == SourceCore::State::receiving);
+}
+
 }  // namespace naru::broker::source_core_test

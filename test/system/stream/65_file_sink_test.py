@@ -268,3 +268,12 @@ def test_the_loss_of_an_unfinished_file_is_reported(start_broker, join, director
     wait_until(lambda: "naru sinks rewind" in str(broker.status()["warnings"]))
     send(join(broker), "a", [5])
     wait_until(lambda: broker.get("/v1/sinks")["sinks"][0]["delivered"] == 6, 30)
+
+
+def test_the_directory_can_be_the_root_of_a_volume(start_broker, join, directory):
+    (directory / "lost+found").mkdir(mode=0, parents=True)
+    broker = start_broker("", sections(directory))
+    if os.geteuid() == 0:
+        broker.prefix = ["setpriv", "--bounding-set=-dac_override,-dac_read_search", "--"]
+    join(broker.restart()).publish("report/a", "1", 1)
+    wait_until(lambda: broker.get("/v1/sinks")["sinks"][0]["delivered"] == 1, 20, "the record")
