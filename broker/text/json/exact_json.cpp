@@ -1,6 +1,7 @@
 #include "broker/text/json/exact_json.hpp"
 
 #include <algorithm>
+#include <map>
 #include <numeric>
 #include <string>
 #include <vector>
@@ -244,9 +245,12 @@ bool is_same_json(const Document& a, const Document& b) {
   }
   if (a.type() != b.type() || a.size() != b.size()) return false;
   if (!a.is_structured()) return a == b;
-  for (auto left = a.begin(), right = b.begin(); left != a.end(); ++left, ++right) {
-    if (a.is_object() && left.key() != right.key()) return false;
-    if (!is_same_json(*left, *right)) return false;
+  if (a.is_array()) return std::equal(a.begin(), a.end(), b.begin(), is_same_json);
+  std::map<BytesView, const Document*> members;  // A document's own search takes linear time.
+  for (auto each = a.begin(); each != a.end(); ++each) members[each.key()] = &*each;
+  for (auto each = b.begin(); each != b.end(); ++each) {
+    const auto found = members.find(each.key());
+    if (found == members.end() || !is_same_json(*found->second, *each)) return false;
   }
   return true;
 }

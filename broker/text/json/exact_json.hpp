@@ -35,7 +35,8 @@ std::optional<std::uint64_t> as_whole_number(const nlohmann::ordered_json& value
 // Rewrites the object's own members that are whole numbers as integers: 600.0 becomes 600.
 void normalize_whole_numbers(nlohmann::ordered_json& object);
 
-// Returns true if the documents differ at most in how their numbers are written: 1.5 and 1.50.
+// Returns true if the documents differ at most in the order of members and in how their numbers are
+// written: 1.5 and 1.50.
 bool is_same_json(const nlohmann::ordered_json& a, const nlohmann::ordered_json& b);
 
 }  // namespace naru::broker

@@ -76,13 +76,14 @@ TEST_CASE("Numbers are ordered by all their digits", "[json]") {
   CHECK(compare_number_texts("150e-2", "0.015E+2") == 0);
 }
 
-TEST_CASE("Documents are the same if only the notation of numbers differs", "[json]") {
+TEST_CASE("Documents are the same if only the notation differs", "[json]") {
   const auto is_same = [](BytesView a, BytesView b) {
     return is_same_json(parse_exact_json(a, 8).value_or(nullptr),
                         parse_exact_json(b, 8).value_or(nullptr));
   };
   CHECK(is_same(R"({"a":[1.5,"x",100]})", R"({"a":[1.50,"x",1e2]})"));
   CHECK_FALSE(is_same(R"({"a":1})", R"({"b":1})"));
+  CHECK(is_same(R"([{"a":1,"b":2}])", R"([{"b":2,"a":1}])"));
   CHECK_FALSE(is_same("[1]", "[1,1]"));
   CHECK_FALSE(is_same("1.50", R"("1.50")"));
   CHECK_FALSE(is_same("18446744073709551616", "18446744073709551617"));
