@@ -224,6 +224,15 @@ class GeoJsonReader {
     each_element(positions, "a ring", [&](const JsonSpan& each) { extend(read_position(each)); });
     if (!ring.empty()) extend(ring.front());
     if (ring.size() < 4) fail("a ring needs at least 3 corners");
+    // An edge from 180 to -180 is a side of a box around the world, unless the ring turns back
+    // there.
+    for (std::size_t i = 1; i < ring.size(); ++i) {
+      const GeoPoint before = ring[i == 1 ? ring.size() - 2 : i - 2];
+      if (std::abs(ring[i].lon - ring[i - 1].lon) == 360 && before.lon != ring[i - 1].lon &&
+          std::abs(ring[i].lat) != 90)
+        fail("the edge to " + position_json(ring[i]) +
+             " crosses the antimeridian; split the polygon there");
+    }
     return ring;
   }
 

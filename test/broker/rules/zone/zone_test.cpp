@@ -124,6 +124,8 @@ TEST_CASE("A bad zone is refused with the cause", "[zone]") {
       {polygon("[[1,1],[2,2],[2,1],[1,2]]"), "crosses itself"},
       {polygon(hole + "," + square), "hole 1 is outside"},
       {polygon("[[179,1],[-179,1],[-179,2]]"), "antimeridian"},
+      {polygon("[[179,1],[180,1],[-180,1],[-179,1],[-179,2],[-180,2],[180,2],[179,2]]"),
+       "antimeridian"},
       {polygon(zigzag + "]"), "side by side"},
       {group(group(group(group(group(point))))), "4 levels"},
       {polygon("[" + repeated("[1,1]", zone_points_max + 1) + "]"), "500,000 points"},
