@@ -1,6 +1,7 @@
 #include "broker/session/leader/lane_commands.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 
 #include <nlohmann/json.hpp>
@@ -30,13 +31,24 @@ const CommandRow* find_by_name(const LaneState& lane, BytesView name) {
   return lane.ledger().find(name.substr(0, zero), name.substr(zero + 1));
 }
 
-// An earlier delivery may have reached the device, whose result then has the last word. A device's
-// own rejection always follows `delivered`, and so does the guard's rejection of a fetched job.
-bool was_stopped_by_guard(const CommandRow& row) {
-  return state_of(row) == CommandState::rejected &&
-         (row.steps[row.steps.size() - 2].state <= CommandState::sent ||
-          (row.steps[row.steps.size() - 2].state == CommandState::delivered &&
-           row.result.starts_with(R"({"reason":"guard: )")));
+// For a map by name_in().
+auto entries_of_device(const auto& commands, BytesView device) {
+  return std::ranges::subrange{commands.lower_bound(name_in(device, {})),
+                               commands.lower_bound(Bytes{device} + '\1')};
+}
+
+// Returns true if the broker has ended a command that may have reached its device, whose result
+// then replaces that end. A device's own rejection always follows `delivered`, and so does the
+// guard's rejection of a fetched job.
+bool takes_late_result(const CommandRow& row, CommandState result) {
+  using enum CommandState;
+  if (!has_ended(state_of(row)) || !has_ended(result) || !device_may_report(result)) return false;
+  const CommandState before = row.steps[row.steps.size() - 2].state;
+  if (state_of(row) == cancelled || state_of(row) == superseded)
+    return before != queued && result != rejected;
+  return state_of(row) == rejected &&
+         (before <= sent ||
+          (before == delivered && row.result.starts_with(R"({"reason":"guard: )")));
 }
 
 }  // namespace
@@ -128,11 +140,9 @@ MessageRef LaneCommands::reserve_in_session(LaneState& lane, CommandRow& row) {
 
 Ledger::Usage LaneCommands::usage_of(const LaneState& lane, BytesView device) const {
   Ledger::Usage usage = lane.ledger().usage_of(device);
-  const Bytes first = name_in(device, {});
-  for (auto at = latest_[lane.lane()].lower_bound(first);
-       at != latest_[lane.lane()].end() && at->first.starts_with(first); ++at) {
-    const CommandRow* const stored = lane.ledger().find(device, at->second.row.id);
-    usage.bytes += memory_of(at->second.row);
+  for (const auto& [name, pending] : entries_of_device(latest_[lane.lane()], device)) {
+    const CommandRow* const stored = lane.ledger().find(device, pending.row.id);
+    usage.bytes += memory_of(pending.row);
     if (stored != nullptr) usage.bytes -= memory_of(*stored);
   }
   return usage;
@@ -187,9 +197,11 @@ bool LaneCommands::submit(const NewCommand& command, std::uint64_t request) {
   row.name = command.name;
   row.payload = command.payload;
   row.group = command.group;
-  // It orders the open commands of a device, also when the clock was set back.
-  const WallMillis newest = lane.ledger().newest_open_at(command.device);
-  row.created_at = newest > context_.wall ? newest + 1 : context_.wall;
+  // It orders the open commands of a device, also within a millisecond or when the clock was set
+  // back.
+  row.created_at = std::max(context_.wall, lane.ledger().newest_open_at(command.device) + 1);
+  for (const auto& [name, pending] : entries_of_device(latest_[lane.lane()], command.device))
+    row.created_at = std::max(row.created_at, pending.row.created_at + 1);
   row.expires_wall = command.expires_wall;
   row.expires_at = command.expires_at;
   const bool waits = command.guard && command.guard->waits;
@@ -296,10 +308,8 @@ void LaneCommands::supersede(LaneState& lane, const CommandRow& by, UnitDraft& u
   for (const CommandRow* row : lane.ledger().open_of(by.device)) {
     if (row->group == by.group) ids.insert(row->id);
   }
-  const Bytes first = name_in(by.device, {});
-  for (auto at = latest_[lane.lane()].lower_bound(first); at != latest_[lane.lane()].end(); ++at) {
-    if (!at->first.starts_with(first)) break;
-    if (at->second.row.group == by.group) ids.insert(at->second.row.id);
+  for (const auto& [name, pending] : entries_of_device(latest_[lane.lane()], by.device)) {
+    if (pending.row.group == by.group) ids.insert(pending.row.id);
   }
   for (const Bytes& id : ids) {
     append_step(lane, by.device, id, CommandState::superseded, {}, unit);
@@ -510,16 +520,14 @@ bool LaneCommands::append_step(LaneState& lane, BytesView device, BytesView id, 
   if (is_withdrawal && context_.ask(&CommandDelivery::has_left, lane, *now)) return false;
   const bool is_progress = state == CommandState::running && state_of(*now) == state &&
                            (counts_repeats || (!result.empty() && result != now->result));
-  const bool is_result = has_ended(state) && device_may_report(state);
-  if (!is_progress && !may_follow(state_of(*now), state) &&
-      !(is_result && was_stopped_by_guard(*now)))
-    return false;
+  const bool is_late = takes_late_result(*now, state);
+  if (!is_progress && !may_follow(state_of(*now), state) && !is_late) return false;
   CommandRow row = *now;
   // Who works on it has got it, whether or not its PUBACK has come.
   if (device_may_report(state) && state_of(row) < CommandState::delivered) {
     add_step(lane, row, CommandState::delivered, unit);
   }
-  if (!result.empty() || was_stopped_by_guard(*now)) row.result = Bytes{result};
+  if (!result.empty() || is_late) row.result = Bytes{result};
   add_step(lane, row, state, unit);
   put(lane, std::move(row), unit, nullptr);
   return true;
@@ -570,9 +578,7 @@ void LaneCommands::erase_result(LaneState& lane, const CommandRow& row, UnitDraf
 }
 
 bool LaneCommands::is_writing(BytesView device) const {
-  const Bytes first = name_in(device, {});
-  const auto found = latest_.of(device).lower_bound(first);
-  return found != latest_.of(device).end() && found->first.starts_with(first);
+  return !entries_of_device(latest_.of(device), device).empty();
 }
 
 void LaneCommands::committed(LaneState& lane, const CommandRow& row) {

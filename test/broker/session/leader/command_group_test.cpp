@@ -54,6 +54,18 @@ TEST_CASE("LaneShard lets the newest command of a group take the place of those 
   CHECK(bench.said(PacketType::publish).size() == 3);
 }
 
+TEST_CASE("Commands of one millisecond keep the order of their creation", "[session][command]") {
+  Bench bench;
+  bench.submit("c");
+  bench.submit("b");
+  bench.commit();
+  bench.submit("a");
+  bench.commit();
+  Bytes order;
+  for (const auto* row : bench.lane().ledger().open_of(device)) order += row->id;
+  CHECK(order == "cba");
+}
+
 TEST_CASE("LaneShard sends a device that wakes the newest command of a group alone",
           "[session][command]") {
   Bench bench;
