@@ -66,8 +66,11 @@ struct MessageView {
   std::optional<std::uint32_t> expires_in{};
   Passage passage = Passage::unknown;  // Not part of the message either.
 
-  // A will has its connection's epoch and no publish number, as do the broker's events under '$'.
-  bool is_will() const { return stamp.publish == 0 && stamp.epoch != 0 && !topic.starts_with('$'); }
+  // A will has its connection's epoch and no publish number, as do the events of presence.
+  bool is_will() const {
+    return stamp.publish == 0 && stamp.epoch != 0 && !topic.starts_with("$events/") &&
+           !topic.starts_with("$aws/events/");
+  }
 };
 
 class Message;

@@ -9,6 +9,7 @@
 #include "broker/fleet/device/device_pattern.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
+#include "broker/session/context/device_names.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -31,6 +32,8 @@ LaneVisitor selector(Bytes pattern, const Bytes& condition_text) {
     for (const auto& presence : core.lanes().present_in(lane.lane())) offer(presence->client_id);
     for (const BytesView id : ids) {
       if (!check_device(id) || !core.fleet().presence().describe(lane, id)) continue;
+      const BytesView owner = device_of_client(core.settings().fleet, id);
+      if (owner != id && matches_device(pattern, owner)) continue;  // Its program is no second car.
       if (filter.matches(core, lane.devices(), id)) answer["ids"].push_back(id);
     }
   };
@@ -65,7 +68,8 @@ void change_commands(ShardBatch batch, ShardCore& core, std::uint64_t request) {
     }
     const CommandRow* const row =
         lanes.lane(cluster::lane_of(device)).ledger().find(device, batch.command.id);
-    if (row != nullptr && state_of(*row) <= CommandState::sent)
+    if (row != nullptr && (state_of(*row) <= CommandState::sent ||
+                           lanes.context().ask(&CommandDelivery::is_unacknowledged, *row)))
       lanes.cancel(device, batch.command.id, 0);
   }
   lanes.await_commits(batch.command.device, request);

@@ -5,11 +5,13 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/ask.hpp"
+#include "broker/api/call/lane_calls.hpp"
 #include "broker/api/call/query_times.hpp"
 #include "broker/api/erasure/erasure_calls.hpp"
 #include "broker/api/erasure/erasure_json.hpp"
 #include "broker/api/erasure/erasure_routes.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/session/context/device_names.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/date_alone.hpp"
 #include "storage/base/limits.hpp"
@@ -68,11 +70,36 @@ bool has_room_for_erasure(const storage::KvStore& store, LaneId lane) {
   return count < pending_max;
 }
 
-HttpResponse report_erasure(const storage::ErasureScope& scope, bool was_known,
-                            const ErasureReport& report) {
+// What the configuration says about a device's connections.
+struct DeviceClients {
+  bool is_bridge = false, may_use_https = false;
+  std::vector<Bytes> programs{};  // Its client ids with a suffix.
+};
+
+DeviceClients clients_of_device(const ShardSettings& settings, const Bytes& device) {
+  const FleetSettings& fleet = settings.fleet;
+  DeviceClients clients{std::ranges::count(settings.bridge_clients, device) != 0, fleet.aws_iot};
+  if (strip_program_suffix(fleet, device) != device) return clients;
+  for (const Bytes& suffix : fleet.client_id_suffixes) {
+    Bytes id = device + suffix;
+    if (is_erasable_id(id) && device_of_client(fleet, id) == device)
+      clients.programs.push_back(std::move(id));
+  }
+  return clients;
+}
+
+Answer erase_program(const Call* call, Bytes id) {
+  Call own = call->derive("DELETE", write_path({"v1", "devices", id}));
+  for (const auto& [name, value] : call->request.query) set_parameter(own.request, name, value);
+  return call_lane(std::move(own), std::move(id), erase_device);
+}
+
+HttpResponse report_erasure(const storage::ErasureScope& scope, Json answer,
+                            const std::vector<Json>& of_programs) {
   log(Severity::notice, "device_erased",
       {{"device", scope.device}, {"scope", scope.is_whole() ? "all" : "range"}});
-  return reply(erasure_json(scope, was_known, report));
+  for (const Json& each : of_programs) add_erasure_json(answer, each);
+  return reply(answer);
 }
 
 }  // namespace
@@ -91,11 +118,11 @@ Answer erase_device(Call call) {
   Control* const control = call.control;
   const auto scope = read_erasure_scope(call.request);
   if (!scope) co_return refuse(scope.error());
-  auto asking = ask<bool>(control, 0, [device = scope->device](ShardCore& core) {
-    return std::ranges::count(core.settings().bridge_clients, device) != 0;
+  auto asking = ask<DeviceClients>(control, 0, [device = scope->device](ShardCore& core) {
+    return clients_of_device(core.settings(), device);
   });
-  const bool is_bridge = co_await std::move(asking);
-  if (is_bridge)
+  const DeviceClients clients = co_await std::move(asking);
+  if (clients.is_bridge)
     co_return refuse(409, "this client is a bridge; remove its connection section first");
   auto counting = ask_store<bool>(
       control, [lane = cluster::lane_of(scope->device)](const storage::KvStore& store) {
@@ -110,10 +137,19 @@ Answer erase_device(Call call) {
   auto searching = search.advance(control);  // A range with too many late records erases nothing.
   const Result<void> searched = co_await std::move(searching);
   if (!searched) co_return refuse(searched.error());
+  std::vector<Json> of_programs;  // They go first, or they could write the device's state again.
+  for (const Bytes& id : clients.programs) {
+    Answer erasing_program = erase_program(&call, id);
+    HttpResponse response = co_await std::move(erasing_program);
+    if (response.status != 200) co_return response;
+    of_programs.push_back(parse_json(response.body).value_or(Json::object()));
+  }
   ErasureReport report;
   auto erasing = erase_everywhere(control, &search, &report);
   const std::optional<bool> was_known = co_await std::move(erasing);
-  if (was_known) co_return report_erasure(*scope, *was_known, report);
+  if (was_known)
+    co_return report_erasure(
+        *scope, erasure_json(*scope, *was_known, report, clients.may_use_https), of_programs);
   co_return refuse(503,
                    "the erasure is incomplete, because a lane has no leader or no disk space; see "
                    "naru status, and repeat the request");

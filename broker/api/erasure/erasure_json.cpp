@@ -1,6 +1,7 @@
 // broker/api/erasure/erasure_json.cpp
 #include "broker/api/erasure/erasure_json.hpp"
 
+#include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
 
@@ -41,13 +42,17 @@ constexpr auto erasure_item_texts = std::to_array<ErasureItemText>({
 });
 
 // Adds the places that an erasure does not search.
-void add_unsearched_places(const storage::ErasureScope& scope, Json& left) {
+void add_unsearched_places(const storage::ErasureScope& scope, bool has_https_publishes,
+                           Json& left) {
   const auto add = [&](const char* kind, const char* reason) {
     left.push_back(
         {{"kind", kind}, {"count", nullptr}, {"names", Json::array()}, {"reason", reason}});
   };
   if (!scope.any_key)
     add("other_keys", "records that the device has sent under other keys need any_key");
+  if (scope.any_key && has_https_publishes)
+    add("other_keys",
+        "a publish over HTTPS has no client id, so only a rule's key names its device");
   if (!scope.is_whole())
     add("session", "the device keeps its queue, its will and its delayed publishes");
   add("queues", "other clients keep their queued messages until those are delivered");
@@ -56,7 +61,8 @@ void add_unsearched_places(const storage::ErasureScope& scope, Json& left) {
 
 }  // namespace
 
-Json erasure_json(const storage::ErasureScope& scope, bool was_known, const ErasureReport& report) {
+Json erasure_json(const storage::ErasureScope& scope, bool was_known, const ErasureReport& report,
+                  bool has_https_publishes) {
   Json erased = Json::object(), left = Json::array();
   for (const auto& [item, name, reason] : erasure_item_texts) {
     const ErasureReport::Entry entry = report.of(item);
@@ -68,13 +74,36 @@ Json erasure_json(const storage::ErasureScope& scope, bool was_known, const Eras
           {{"kind", name}, {"count", entry.count}, {"names", entry.names}, {"reason", reason}});
     }
   }
-  add_unsearched_places(scope, left);
+  add_unsearched_places(scope, has_https_publishes, left);
   return {{"device", scope.device},
           {"known", was_known},
           {"from", scope.is_whole() ? Json{} : Json(scope.from)},
           {"to", scope.is_whole() ? Json{} : Json(scope.to)},
           {"erased", std::move(erased)},
           {"left", std::move(left)}};
+}
+
+void add_erasure_json(Json& answer, const Json& other) {
+  const auto add = [](Json& sum, const Json& count) {
+    sum = sum.get<std::uint64_t>() + count.get<std::uint64_t>();
+  };
+  if (other.value("known", false)) answer["known"] = true;
+  if (!other.contains("erased")) return;  // From a node of an earlier release.
+  for (const auto& each : answer["erased"].items())
+    add(each.value(), other.at("erased").at(each.key()));
+  Json& left = answer["left"];
+  for (const Json& entry : other.at("left")) {
+    if (entry.at("count").is_null()) continue;
+    const auto same = std::find_if(left.begin(), left.end(), [&](const Json& each) {
+      return each.at("kind") == entry.at("kind");
+    });
+    if (same == left.end()) {
+      left.insert(left.begin(), entry);
+      continue;
+    }
+    add(same->at("count"), entry.at("count"));
+    for (const Json& name : entry.at("names")) same->at("names").push_back(name);
+  }
 }
 
 }  // namespace naru::broker

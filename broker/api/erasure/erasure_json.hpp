@@ -11,6 +11,9 @@ namespace naru::broker {
 
 // `was_known` says whether the device's lane knew the id. A device also counts as known if
 // something of it was erased.
-Json erasure_json(const storage::ErasureScope& scope, bool was_known, const ErasureReport& report);
+Json erasure_json(const storage::ErasureScope& scope, bool was_known, const ErasureReport& report,
+                  bool has_https_publishes);
+// Adds the counts of another erasure's answer.
+void add_erasure_json(Json& answer, const Json& other);
 
 }  // namespace naru::broker

@@ -23,6 +23,11 @@ class AwsMessage {
   Bytes text(const Bytes& name) const;       // Empty unless the member is a string.
   // Reads a whole number, also from a string. Returns false if the member is something else.
   bool read_number(const Bytes& name, std::optional<std::uint64_t>& number) const;
+  // Reads a boolean, also from a string.
+  bool flag(const Bytes& name, bool if_absent) const {
+    const BytesView other = if_absent ? "false" : "true";
+    return if_absent != (member(name).raw == other || text(name) == other);
+  }
   bool has_valid_token() const;
 
   // Adds the timestamp and this request's clientToken, without which an SDK ignores the response.

@@ -33,8 +33,8 @@ bool LaneAwsIot::watches_state(BytesView device) {
 }
 
 void LaneAwsIot::on_state_written(BytesView device, const DeviceState* previous,
-                                  const DeviceState& current, bool has_new_delta) {
-  shadows_.announce({device, {}}, previous, current, has_new_delta, AwsMessage{{}});
+                                  const DeviceState& current, bool has_new_delta, UnitDraft& unit) {
+  shadows_.announce({device, {}}, previous, current, has_new_delta, AwsMessage{{}}, unit);
 }
 
 void LaneAwsIot::on_resumed(BytesView device) {

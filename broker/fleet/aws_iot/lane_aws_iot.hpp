@@ -20,7 +20,7 @@ class LaneAwsIot final : public DeviceProtocol {
   std::optional<Event> describe_presence(BytesView device, const PresenceRow& row) const override;
   bool watches_state(BytesView device) override;
   void on_state_written(BytesView device, const DeviceState* previous, const DeviceState& current,
-                        bool has_new_delta) override;
+                        bool has_new_delta, UnitDraft& unit) override;
 
   void on_resumed(BytesView device) override;
   void on_command_written(LaneState& lane, const CommandRow& command, UnitDraft& unit) override;
@@ -30,6 +30,9 @@ class LaneAwsIot final : public DeviceProtocol {
   }
   bool claims(const CommandRow& command) const override {
     return command.name.starts_with(job_only_prefix);
+  }
+  bool is_unacknowledged(const CommandRow& command) const override {
+    return state_of(command) == CommandState::delivered && jobs_.is_job(command);
   }
 
  private:

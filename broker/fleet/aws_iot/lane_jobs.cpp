@@ -75,15 +75,24 @@ LaneJobs::Rows LaneJobs::pending(LaneState& lane, BytesView device) {
 }
 
 bool LaneJobs::hand_out(LaneState& lane, const CommandRow& row) {
-  if (state_of(row) > CommandState::delivered || !LaneGuards::find(lane, row)) return true;
+  if (state_of(row) > CommandState::delivered) return true;
   if (!commands_.pass_guard(lane, row)) return false;
   commands_.step(lane, Bytes{row.device}, Bytes{row.id}, CommandState::delivered, true);
   return true;
 }
 
-const CommandRow* LaneJobs::next_job(LaneState& lane, BytesView device) {
+// The response to start-next can be lost, so only the device's own report ends the checks.
+bool LaneJobs::shows_document(LaneState& lane, const CommandRow& row) {
+  if (!LaneGuards::find(lane, row)) return true;
+  const CommandState state = state_of(row);
+  if (state == CommandState::accepted)
+    return row.expires_at > context_.store_now && commands_.may_repeat(lane, row);
+  return !has_ended(state) || state == CommandState::succeeded || state == CommandState::failed;
+}
+
+const CommandRow* LaneJobs::next_job(LaneState& lane, BytesView device, bool is_fetch) {
   for (const CommandRow* row : pending(lane, device)) {
-    if (hand_out(lane, *row)) return row;
+    if (!is_fetch || hand_out(lane, *row)) return row;
   }
   return nullptr;
 }
@@ -96,10 +105,12 @@ const CommandRow* LaneJobs::find_job(const Exchange& exchange) {
   }
   const CommandRow* const row = commands_.latest(exchange.lane, request.thing, request.name);
   if (row == nullptr || !is_job(*row)) return nullptr;
-  if (request.kind == AwsRequest::Kind::job_update && state_of(*row) != CommandState::queued)
-    return row;
+  const bool is_update = request.kind == AwsRequest::Kind::job_update;
+  const bool is_fetch = exchange.message.flag("includeJobDocument", !is_update);
+  if (!is_fetch && state_of(*row) != CommandState::queued) return row;
   if (is_held(exchange.lane, *row)) return nullptr;
-  hand_out(exchange.lane, *row);
+  if (is_fetch || (is_update && LaneGuards::find(exchange.lane, *row)))
+    hand_out(exchange.lane, *row);
   return commands_.latest(exchange.lane, request.thing, request.name);
 }
 
@@ -126,7 +137,7 @@ void LaneJobs::on(const hop::StreamAppend& append, const AwsRequest& request) {
   const bool is_private = !is_command && view.sender == request.thing;
   const Presence* const presence = is_private ? clients_.find(request.thing) : nullptr;
   if (presence != nullptr) reply.connection = presence->connection;
-  reply.is_guarded = exchange.is_guarded;
+  reply.is_instruction = !is_command;
   replies_.add(request.thing, std::move(reply));
   if (unit.empty()) return context_.units.accept(append.reply);
   unit.reply(append.reply);
@@ -155,29 +166,27 @@ void LaneJobs::list(Exchange& exchange) {
 
 void LaneJobs::start_next(Exchange& exchange) {
   const BytesView thing = exchange.request.thing;
-  const CommandRow* const row = next_job(exchange.lane, thing);
+  const CommandRow* const row = next_job(exchange.lane, thing, true);
   if (row == nullptr) return;
   const Bytes id = row->id;
-  exchange.is_guarded = LaneGuards::find(exchange.lane, *row).has_value();
+  const bool with_document = shows_document(exchange.lane, *row);
   if (!is_job_in_progress(state_of(*row))) {
-    commands_.append_step(exchange.lane, thing, id, CommandState::running,
+    const CommandState state =
+        LaneGuards::find(exchange.lane, *row) ? CommandState::accepted : CommandState::running;
+    commands_.append_step(exchange.lane, thing, id, state,
                           exchange.message.member("statusDetails").raw, exchange.unit);
   }
-  exchange.response.raw("execution",
-                        job_execution_json(*commands_.latest(exchange.lane, thing, id), true));
+  exchange.response.raw(
+      "execution", job_execution_json(*commands_.latest(exchange.lane, thing, id), with_document));
 }
 
 LaneJobs::Outcome LaneJobs::describe(Exchange& exchange) {
   const bool is_next = exchange.request.name == "$next";
+  const bool is_fetch = exchange.message.flag("includeJobDocument", true);
   const CommandRow* const row =
-      is_next ? next_job(exchange.lane, exchange.request.thing) : find_job(exchange);
+      is_next ? next_job(exchange.lane, exchange.request.thing, is_fetch) : find_job(exchange);
   if (row == nullptr) return is_next ? Outcome{} : no_execution(exchange.request.name);
-  exchange.is_guarded = LaneGuards::find(exchange.lane, *row).has_value();
-  const CommandState state = state_of(*row);
-  const bool has_run = state == CommandState::succeeded || state == CommandState::failed;
-  const bool is_stopped = exchange.is_guarded && has_ended(state) && !has_run;
-  const bool with_document =
-      !is_stopped && exchange.message.member("includeJobDocument").raw != "false";
+  const bool with_document = shows_document(exchange.lane, *row) && is_fetch;
   exchange.response.raw("execution", job_execution_json(*row, with_document));
   return std::nullopt;
 }
@@ -190,6 +199,8 @@ LaneJobs::Outcome LaneJobs::update(Exchange& exchange) {
   }
   const CommandRow* row = find_job(exchange);
   if (row == nullptr) return no_execution(exchange.request.name);
+  const bool with_document =
+      message.flag("includeJobDocument", false) && shows_document(exchange.lane, *row);
   CommandState state{};
   Outcome error = read_execution_status(message, true, state);
   const BytesView details = message.member("statusDetails").raw;
@@ -207,11 +218,10 @@ LaneJobs::Outcome LaneJobs::update(Exchange& exchange) {
     error = report(exchange, state, details);
   }
   row = commands_.latest(exchange.lane, exchange.request.thing, exchange.request.name);
-  if (error || message.member("includeJobExecutionState").raw == "true") {
+  if (error || message.flag("includeJobExecutionState", false)) {
     exchange.response.raw("executionState", job_state_json(*row));
   }
-  if (!error && message.member("includeJobDocument").raw == "true") {
-    exchange.is_guarded = LaneGuards::find(exchange.lane, *row).has_value();
+  if (!error && with_document) {
     exchange.response.raw("jobDocument", execution_document(row->name, row->payload));
   }
   return error;
@@ -306,8 +316,9 @@ void LaneJobs::repeat_notices(LaneState& lane, BytesView device) {
   if (!may_be_online(device)) return;
   Rows rows = pending(lane, device);
   if (rows.empty()) return;
+  const bool has_started = is_job_in_progress(state_of(*rows.front()));
   notify_list(device, std::move(rows));
-  notify_next(lane, device);
+  if (!has_started) notify_next(lane, device);
 }
 
 void LaneJobs::notify_list(BytesView device, Rows rows) {
@@ -328,8 +339,9 @@ void LaneJobs::notify_next(LaneState& lane, BytesView device) {
   // The notice checks the guard and counts as a fetch, so another subscriber must not cause it.
   const Rows rows = pending(lane, device);
   const bool has_guard = !rows.empty() && LaneGuards::find(lane, *rows.front());
-  if (has_guard && !is_listening(lane, device, topic)) return;
-  const CommandRow* const next = next_job(lane, device);
+  const bool is_fetch = is_listening(lane, device, topic);
+  if (has_guard && !is_fetch) return;
+  const CommandRow* const next = next_job(lane, device, is_fetch);
   // If the end of an earlier job is not committed yet, that commit announces the next job.
   for (const CommandRow* stored : lane.ledger().open_of(device)) {
     const bool is_earlier = next == nullptr || job_order(*stored, state_of(*stored)) <
@@ -338,9 +350,10 @@ void LaneJobs::notify_next(LaneState& lane, BytesView device) {
     if (is_earlier && has_ended(state_of(latest)) && is_job(latest)) return;
   }
   JsonObjectWriter notice;
-  if (next != nullptr) notice.raw("execution", job_execution_json(*next, true));
-  replies_.add(device, {topic, AwsMessage{{}}.finish_response(notice, context_.wall), 0,
-                        next != nullptr && LaneGuards::find(lane, *next)});
+  if (next != nullptr)
+    notice.raw("execution", job_execution_json(*next, shows_document(lane, *next)));
+  replies_.add(device, DeviceReplies::Reply::instruction(
+                           topic, AwsMessage{{}}.finish_response(notice, context_.wall)));
 }
 
 }  // namespace naru::broker

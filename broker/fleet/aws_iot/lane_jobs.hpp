@@ -36,8 +36,9 @@ class LaneJobs {
   // Adds the event of a job that has just ended. REQUIRES: no record of the unit has a message
   // for the journal.
   void add_event(LaneState& lane, const CommandRow& row, UnitDraft& unit);
-  // Publishes both again if the device has a pending job.
+  // Publishes both again if the device has a pending job, but announces no job in progress.
   void repeat_notices(LaneState& lane, BytesView device);
+  bool is_job(const CommandRow& row) const;
 
  private:
   using Rows = std::vector<const CommandRow*>;
@@ -49,7 +50,6 @@ class LaneJobs {
     bool is_repeat = false;  // Set if an earlier leader may have served it.
     UnitDraft& unit;
     JsonObjectWriter response{};
-    bool is_guarded = false;  // Set if the response has the document of a guarded job.
   };
   using Outcome = std::optional<ExecutionError>;
 
@@ -68,17 +68,18 @@ class LaneJobs {
   void notify_list(BytesView device, Rows rows);
   void notify_next(LaneState& lane, BytesView device);
 
-  bool is_job(const CommandRow& row) const;
   // Returns true while a waiting guard hides the job from its device.
   bool is_held(LaneState& lane, const CommandRow& row);
   // Returns the jobs in progress and then the queued ones, each oldest first.
   Rows pending(LaneState& lane, BytesView device);
   // These return null if there is no such job. They reject a job whose guard fails.
   const CommandRow* find_job(const Exchange& exchange);
-  // Call before the device gets the document. Returns false if the guard fails. A guarded job
-  // becomes `delivered`, so that the reports on it are not checked again.
+  // Call before the device gets the document. Returns false if the guard fails. The job becomes
+  // `delivered`, so that the reports on it are not checked again, and no subscription brings it.
   bool hand_out(LaneState& lane, const CommandRow& row);
-  const CommandRow* next_job(LaneState& lane, BytesView device);
+  // Returns false if the job's guard keeps the document from the device. Call after hand_out().
+  bool shows_document(LaneState& lane, const CommandRow& row);
+  const CommandRow* next_job(LaneState& lane, BytesView device, bool is_fetch);
 
   LaneContext& context_;
   const LaneClients& clients_;

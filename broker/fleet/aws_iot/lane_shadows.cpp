@@ -3,6 +3,7 @@
 
 #include "broker/fleet/lane/device_replies.hpp"
 #include "broker/fleet/lane/state_merge.hpp"
+#include "broker/rules/measurement_times.hpp"
 #include "broker/session/leader/device_rows.hpp"
 #include "broker/session/topics/device_topics.hpp"
 #include "storage/tables/schema.hpp"
@@ -47,6 +48,16 @@ DeviceState written_after(const DeviceState& shadow, WallMillis time) {
   };
   if (size(rest) != size(shadow)) ++rest.version;
   return rest;
+}
+
+// The documents state only whole seconds, which are too coarse for the erasure of a range.
+MeasurementTimes times_of_values(const DeviceState& previous, const DeviceState& current) {
+  MeasurementTimes times;
+  for (const StateSection* section :
+       {&previous.reported, &previous.desired, &current.reported, &current.desired}) {
+    for (const StateLeaf& leaf : section->leaves()) times.add(leaf.at);
+  }
+  return times;
 }
 
 // An index that cannot be decoded is rebuilt from the shadows. The start has logged the error.
@@ -158,10 +169,15 @@ ShadowVerdict LaneShadows::serve(const AwsRequest& request, BytesView body,
   return accept(shadow, "get", shadow_json(draft.state, message, context_.wall));
 }
 
-ShadowVerdict LaneShadows::accept(ShadowName shadow, BytesView operation, Bytes document) {
+ShadowVerdict LaneShadows::accept(ShadowName shadow, BytesView operation, Bytes document,
+                                  UnitDraft* change) {
   Bytes topic = shadow_topic(shadow.thing, shadow.name);
   topic.append("/").append(operation).append("/accepted");
-  replies_.add(shadow.thing, {std::move(topic), document});
+  if (change != nullptr) {
+    replies_.add_change(shadow.thing, {std::move(topic), document}, *change);
+  } else {
+    replies_.add(shadow.thing, {std::move(topic), document});
+  }
   return {shadow_ok, std::move(document)};
 }
 
@@ -213,10 +229,10 @@ ShadowVerdict LaneShadows::update(ShadowName shadow, const AwsMessage& message,
     states_.write(draft, unit);
   }
   Verdict verdict =
-      accept(shadow, "update", shadow_updated_json(patch, state.version, message, now));
+      accept(shadow, "update", shadow_updated_json(patch, state.version, message, now), &unit);
   // A device that answers a delta with the same wrong value must not get that delta forever.
   const bool with_delta = !patch.desired.empty() || state.delta_json() != draft.old_delta;
-  announce(shadow, &previous, state, with_delta, message);
+  announce(shadow, &previous, state, with_delta, message, unit);
   return verdict;
 }
 
@@ -246,7 +262,7 @@ ShadowVerdict LaneShadows::erase(ShadowName shadow, const AwsMessage& message,
   }
   if (shadow.name.empty()) states_.erase_companions(draft, unit);
   put(shadow, {}, unit);
-  return accept(shadow, "delete", shadow_deleted_json(version, message, context_.wall));
+  return accept(shadow, "delete", shadow_deleted_json(version, message, context_.wall), &unit);
 }
 
 void LaneShadows::repeat_deltas(BytesView thing) {
@@ -256,19 +272,26 @@ void LaneShadows::repeat_deltas(BytesView thing) {
     Bytes topic = shadow_topic(thing, name) + "/update/delta";
     if (!replies_.is_wanted(topic)) continue;
     Bytes delta = shadow_delta_json(open({thing, name}).state, AwsMessage{{}}, context_.wall);
-    if (!delta.empty()) replies_.add(thing, {std::move(topic), std::move(delta)});
+    if (!delta.empty())
+      replies_.add(thing, DeviceReplies::Reply::instruction(std::move(topic), std::move(delta)));
   }
 }
 
 void LaneShadows::announce(ShadowName shadow, const DeviceState* previous,
-                           const DeviceState& current, bool with_delta, const AwsMessage& request) {
+                           const DeviceState& current, bool with_delta, const AwsMessage& request,
+                           UnitDraft& unit) {
   if (!has_state_topics(shadow.thing)) return;
   const Bytes topic = shadow_topic(shadow.thing, shadow.name) + "/update/";
   Bytes delta = with_delta ? shadow_delta_json(current, request, context_.wall) : Bytes{};
-  if (!delta.empty()) replies_.add(shadow.thing, {topic + "delta", std::move(delta)});
+  if (!delta.empty())
+    replies_.add(shadow.thing,
+                 DeviceReplies::Reply::instruction(topic + "delta", std::move(delta)));
   if (previous == nullptr || !replies_.is_wanted(topic + "documents")) return;
-  replies_.add(shadow.thing, {topic + "documents",
-                              shadow_documents_json(*previous, current, request, context_.wall)});
+  DeviceReplies::Reply documents{topic + "documents",
+                                 shadow_documents_json(*previous, current, request, context_.wall)};
+  if (context_.settings.cluster.supports(Feature::measurement_times))
+    documents.properties = times_of_values(*previous, current).as_property();
+  replies_.add_change(shadow.thing, std::move(documents), unit);
 }
 
 }  // namespace naru::broker

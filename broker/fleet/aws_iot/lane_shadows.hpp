@@ -37,7 +37,7 @@ class LaneShadows {
 
   // Publishes the delta of a change that was just written, and with `previous` its documents.
   void announce(ShadowName shadow, const DeviceState* previous, const DeviceState& current,
-                bool with_delta, const AwsMessage& request);
+                bool with_delta, const AwsMessage& request, UnitDraft& unit);
   void repeat_deltas(BytesView thing);
 
  private:
@@ -49,7 +49,9 @@ class LaneShadows {
                  const Evidence& evidence, UnitDraft& unit);
   Verdict erase(ShadowName shadow, const AwsMessage& message, const hop::StreamAppend* own,
                 UnitDraft& unit);
-  Verdict accept(ShadowName shadow, BytesView operation, Bytes document);
+  // `change` is the unit with the request's change, if it makes one.
+  Verdict accept(ShadowName shadow, BytesView operation, Bytes document,
+                 UnitDraft* change = nullptr);
 
   LaneDeviceStates::Draft open(ShadowName shadow) const;
   ShadowIndex load_index(BytesView thing) const;

@@ -32,7 +32,8 @@ class DeviceProtocol : public DeviceEvents, public CommandDelivery {
   virtual bool watches_state(BytesView /*device*/) { return false; }
   // `previous` is null unless a protocol watches the state.
   virtual void on_state_written(BytesView /*device*/, const DeviceState* /*previous*/,
-                                const DeviceState& /*current*/, bool /*has_new_delta*/) {}
+                                const DeviceState& /*current*/, bool /*has_new_delta*/,
+                                UnitDraft& /*unit*/) {}
 };
 
 using DeviceProtocols = std::vector<DeviceProtocol*>;

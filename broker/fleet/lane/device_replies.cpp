@@ -4,7 +4,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/mqtt/age_claim.hpp"
+#include "broker/session/leader/device_event.hpp"
 #include "broker/session/leader/device_rows.hpp"
+#include "broker/session/leader/lane_outboxes.hpp"
 #include "broker/session/publish/publisher.hpp"
 
 namespace naru::broker {
@@ -15,8 +18,20 @@ void DeviceReplies::add(BytesView device, Reply reply) {
   const auto held = devices.find(device);
   const std::size_t writes =
       rows_.pending_documents(lane, device) + (held == devices.end() ? 0 : held->second.commands);
-  if (writes == 0) return ready_.push_back(std::move(reply));
+  if (writes == 0) return ready_.push_back({Bytes{device}, std::move(reply)});
   devices[Bytes{device}].replies.emplace_back(writes, std::move(reply));
+}
+
+void DeviceReplies::add_change(BytesView device, Reply reply, UnitDraft& unit) {
+  // Outboxes would pile up while streams take nothing.
+  if (!context_.room.streams || !publisher_.has_rule(reply.topic))
+    return add(device, std::move(reply));
+  mqtt::mark_not_live(reply.properties);  // It repeats values of any age.
+  outboxes_.owe(context_.led(cluster::lane_of(device)),
+                {storage::OutboxKind::will, Bytes{device}, 0, 0, true, 0},
+                make_device_event(publisher_, device, reply.topic, reply.payload,
+                                  {0, 0, context_.wall}, reply.properties),
+                unit);
 }
 
 void DeviceReplies::settle(LaneId lane, BytesView device, bool has_failed) {
@@ -25,7 +40,7 @@ void DeviceReplies::settle(LaneId lane, BytesView device, bool has_failed) {
   if (held == devices.end()) return;
   auto& [commands, replies] = held->second;
   for (auto& [writes, reply] : replies) {
-    if (--writes == 0 && !has_failed) ready_.push_back(std::move(reply));
+    if (--writes == 0 && !has_failed) ready_.emplace_back(device, std::move(reply));
   }
   std::erase_if(replies, [](const auto& each) { return each.first == 0; });
   if (commands == 0 && replies.empty()) devices.erase(held);
@@ -41,15 +56,17 @@ void DeviceReplies::settle_command(LaneId lane, BytesView device, bool has_faile
 bool DeviceReplies::is_wanted(BytesView topic) { return publisher_.is_wanted(topic); }
 
 void DeviceReplies::end_turn(LiveSink& live) {
-  constexpr StoreMillis guarded_lifetime = 5'000;
+  constexpr StoreMillis instruction_lifetime = 5'000;
   if (ready_.empty()) return;
-  for (const Reply& each : std::exchange(ready_, {})) {
+  for (const auto& [device, each] : std::exchange(ready_, {})) {
     if (each.connection == 0 && !publisher_.is_wanted(each.topic)) continue;
     storage::MessageView view;
     view.origin = publisher_.next_origin();
     view.stamp.received_at = context_.wall;
-    view.qos = each.connection == 0 && !each.is_guarded ? 1 : 0;
-    if (each.is_guarded) view.expires_at = context_.store_now + guarded_lifetime;
+    view.qos = each.connection == 0 && !each.is_instruction ? 1 : 0;
+    if (each.is_instruction) view.expires_at = context_.store_now + instruction_lifetime;
+    view.sender = device;
+    view.properties = each.properties;
     view.topic = each.topic;
     view.payload = each.payload;
     if (each.connection == 0) {

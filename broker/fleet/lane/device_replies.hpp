@@ -1,7 +1,7 @@
 // broker/fleet/lane/device_replies.hpp
 //
 // DeviceReplies holds messages about a device until the device's pending writes are committed, so
-// that no response shows a change that could still be lost. The messages are not stored.
+// that no response shows a change that could still be lost. Only add_change() stores any.
 //
 // No IO. Used on one shard. Owned by LaneFleet. Bounded by the pending writes.
 #pragma once
@@ -12,6 +12,7 @@
 namespace naru::broker {
 
 class DeviceRows;
+class LaneOutboxes;
 class Publisher;
 
 class DeviceReplies {
@@ -20,13 +21,19 @@ class DeviceReplies {
     Bytes topic, payload;
     // If set, only this connection gets the message, with QoS 0 and without a subscription.
     ConnectionId connection = 0;
-    // Set if a guard has allowed it for now. It has QoS 0 and expires soon, so no session resends
-    // it.
-    bool is_guarded = false;
+    // Set for a delta or a job, which can be withdrawn at any time. It has QoS 0 and expires soon,
+    // so no session resends it. A session that resumes gets the current ones.
+    bool is_instruction = false;
+    Bytes properties{};
+
+    static Reply instruction(Bytes on_topic, Bytes json) {
+      return {std::move(on_topic), std::move(json), 0, true};
+    }
   };
 
-  DeviceReplies(LaneContext& context, const DeviceRows& rows, Publisher& publisher)
-      : context_(context), rows_(rows), publisher_(publisher) {}
+  DeviceReplies(LaneContext& context, const DeviceRows& rows, LaneOutboxes& outboxes,
+                Publisher& publisher)
+      : context_(context), rows_(rows), outboxes_(outboxes), publisher_(publisher) {}
 
   // Call when a write of the device's state or of a shadow has ended. The messages that were added
   // after a failed write, and before the next one, are dropped.
@@ -35,6 +42,9 @@ class DeviceReplies {
   void begin_command_write(LaneId lane, BytesView device) { ++held_[lane][Bytes{device}].commands; }
   void settle_command(LaneId lane, BytesView device, bool has_failed);
   void add(BytesView device, Reply reply);
+  // For a message that describes the unit's change. If a rule reads it, it is committed with the
+  // unit, so that its stream misses no acknowledged change.
+  void add_change(BytesView device, Reply reply, UnitDraft& unit);
   bool is_wanted(BytesView topic);
 
   void end_turn(LiveSink& live);
@@ -47,9 +57,10 @@ class DeviceReplies {
 
   LaneContext& context_;
   const DeviceRows& rows_;
+  LaneOutboxes& outboxes_;
   Publisher& publisher_;
   LaneLocal<TextMap<Held>> held_{context_.leading};  // By device.
-  std::vector<Reply> ready_;
+  std::vector<std::pair<Bytes, Reply>> ready_;       // Each with its device.
 };
 
 }  // namespace naru::broker

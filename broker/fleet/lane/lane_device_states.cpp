@@ -137,7 +137,7 @@ void LaneDeviceStates::write_and_announce(Draft& draft, UnitDraft& unit) {
   write(draft, unit);
   for (DeviceProtocol* const protocol : protocols_) {
     protocol->on_state_written(draft.device, previous ? &*previous : nullptr, draft.state,
-                               draft.state.delta_json() != draft.old_delta);
+                               draft.state.delta_json() != draft.old_delta, unit);
   }
 }
 
@@ -186,7 +186,8 @@ void LaneDeviceStates::publish_delta(BytesView device, const DeviceState& state,
   JsonObjectWriter payload;
   payload.number("version", state.version);
   payload.raw("delta", delta);
-  replies_.add(device, {state_topic(device, "delta"), payload.finish()});
+  replies_.add(device,
+               DeviceReplies::Reply::instruction(state_topic(device, "delta"), payload.finish()));
 }
 
 void LaneDeviceStates::send_delta(LaneState& lane, BytesView device) {

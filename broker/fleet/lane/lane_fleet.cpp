@@ -27,7 +27,7 @@ LaneFleet::LaneFleet(LaneContext& context, DeviceRows& rows, const LaneClients& 
                      Publisher& publisher)
     : context_(context),
       commands_(commands),
-      replies_(context, rows, publisher),
+      replies_(context, rows, outboxes, publisher),
       presence_(context, rows, clients, streams, outboxes, publisher, enabled_),
       index_(context, clients, presence_),
       alerts_(context, rows, streams, outboxes, publisher),
@@ -62,7 +62,9 @@ void LaneFleet::on(hop::StreamAppend& append) {
   switch (request_in(append)) {
     case DeviceRequest::get: return states_.on_get(append);
     case DeviceRequest::update: return states_.on_update(append);
-    case DeviceRequest::delta: return states_.send_delta(context_.led(append.lane), append.key);
+    case DeviceRequest::delta:
+      states_.send_delta(context_.led(append.lane), append.key);
+      return context_.notify(&DeviceEvents::on_resumed, append.key);
     case DeviceRequest::of_protocol: break;
   }
   for (DeviceProtocol* const protocol : all_) {

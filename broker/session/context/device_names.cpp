@@ -26,4 +26,9 @@ BytesView certified_owner(const FleetSettings& fleet, BytesView client_id) {
   return device != client_id && fleet.credentials->find_device(device) ? device : BytesView{};
 }
 
+BytesView device_of_client(const FleetSettings& fleet, BytesView client_id) {
+  const BytesView device = strip_program_suffix(fleet, client_id);
+  return device == client_id || certified_owner(fleet, client_id) == client_id ? client_id : device;
+}
+
 }  // namespace naru::broker

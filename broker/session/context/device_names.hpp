@@ -16,5 +16,7 @@ BytesView strip_program_suffix(const FleetSettings& fleet, BytesView client_id);
 bool is_program_of(const FleetSettings& fleet, BytesView client_id, BytesView device);
 // Returns the device of the device CA that owns the client id, or an empty string.
 BytesView certified_owner(const FleetSettings& fleet, BytesView client_id);
+// Returns the device whose program has the client id, or else that id.
+BytesView device_of_client(const FleetSettings& fleet, BytesView client_id);
 
 }  // namespace naru::broker

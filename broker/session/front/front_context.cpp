@@ -2,7 +2,6 @@
 
 #include "broker/session/context/command_route.hpp"
 #include "broker/session/hop/state_request.hpp"
-#include "broker/session/topics/device_topics.hpp"
 
 namespace naru::broker {
 
@@ -27,12 +26,7 @@ void FrontContext::request_unanswered(const Connection& c) {
 }
 
 void FrontContext::request_delta(const Connection& c) {
-  const Bytes topic = state_topic(c.client_id, "delta");
-  storage::MessageView view;
-  view.sender = c.client_id;
-  view.topic = topic;
-  to_leader(c.lane).emplace_back(
-      append_to_state(c.client_id, storage::Message::make(view), Repeat::none));
+  to_leader(c.lane).emplace_back(request_for_instructions(c.client_id));
 }
 
 void FrontContext::report_denial(const Connection& c, Denial::Kind kind, BytesView topic,

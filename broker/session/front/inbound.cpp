@@ -110,9 +110,12 @@ bool Inbound::permit(Connection& c, const mqtt::Publish& p, bool has_bad_delay) 
       has_reached_receive_maximum(c.inbound, settings.receive_maximum)) {
     disconnector_.on_protocol_error(c, ReasonCode::receive_maximum_exceeded, PacketType::publish,
                                     "more QoS 1 and 2 publishes in flight than Receive Maximum");
-  } else if (is_too_large(settings, p.payload)) {
+  } else if (is_too_large(settings, p.payload) ||
+             (p.payload.empty() &&
+              mqtt::find_user_property(p.properties, mqtt::dropped_property))) {
     // A client that was disconnected for this would only send the message again.
     context_.report_denial(c, action, p.topic, payload_too_large);
+    if (!has_bad_delay) report_too_large(c, p);
     discard(c, p, ReasonCode::implementation_specific_error, AckText::too_large);
   } else if (has_bad_delay) {
     context_.report_denial(c, action, p.topic, no_delayed_topic);
@@ -137,6 +140,22 @@ bool Inbound::permit(Connection& c, const mqtt::Publish& p, bool has_bad_delay) 
     return true;
   }
   return false;
+}
+
+// A guard must not rely on the values that the message would have replaced.
+void Inbound::report_too_large(const Connection& c, const mqtt::Publish& p) {
+  constexpr auto action = Denial::Kind::publish;
+  if (topic_.is_reserved || !authorizer_.acls_allow(c, action, p.topic) ||
+      !authorizer_.service_allows(c, action, p.topic))
+    return;
+  MessageView view;
+  view.origin = publisher_.next_origin();
+  view.stamp.received_at = context_.wall;
+  view.sender = c.client_id;
+  view.user = c.identity;
+  view.topic = p.topic;
+  view.payload = p.payload;
+  publisher_.report_discarded(view, topic_);
 }
 
 void Inbound::accept(Connection& c, const mqtt::Publish& p, std::uint32_t delay_s) {

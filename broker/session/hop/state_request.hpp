@@ -9,6 +9,7 @@
 #include "broker/rules/report_head.hpp"
 #include "broker/rules/stream_note.hpp"
 #include "broker/session/hop/hops_to_lane.hpp"
+#include "broker/session/topics/device_topics.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {
@@ -20,6 +21,15 @@ inline constexpr std::uint8_t resent_report_note = 0x80;
 inline hop::StreamAppend append_to_state(BytesView device, const storage::MessageRef& message,
                                          Repeat repeat) {
   return {cluster::lane_of(device), Bytes{state_stream}, Bytes{device}, 0, {}, message, repeat, {}};
+}
+
+// Has the device's lane publish its current deltas and its next job.
+inline hop::StreamAppend request_for_instructions(BytesView device) {
+  const Bytes topic = state_topic(device, "delta");
+  storage::MessageView view;
+  view.sender = device;
+  view.topic = topic;
+  return append_to_state(device, storage::Message::make(view), Repeat::none);
 }
 
 // For an append that no rule has made.

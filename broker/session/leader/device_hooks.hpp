@@ -26,7 +26,7 @@ class DeviceEvents {
   // Called before LaneClients lists the new connection.
   virtual void on_connected(const Presence& /*presence*/) {}
   virtual void on_disconnected(const hop::Detach& /*detach*/) {}
-  // A new leader has learned of the connection. The device may have missed notifications.
+  // The device may have missed notifications, while it was offline or its lane changed leaders.
   virtual void on_resumed(BytesView /*device*/) {}
   virtual void on_row_settled(LaneState& /*lane*/, DeviceRowName /*name*/, bool /*has_failed*/) {}
   // A record that stores or erases the client's session was applied, or has failed.
@@ -63,6 +63,8 @@ class CommandDelivery {
   virtual bool claims(const CommandRow& /*command*/) const { return false; }
   // Offers a command that no session has queued. Returns true to be asked again in a second.
   virtual bool offer(LaneState& /*lane*/, const CommandRow& /*command*/) { return false; }
+  // Returns true if the command counts as delivered, though its device has not acknowledged it.
+  virtual bool is_unacknowledged(const CommandRow& /*command*/) const { return false; }
   // Returns true if the command can no longer be withdrawn.
   virtual bool has_left(const LaneState& /*lane*/, const CommandRow& /*command*/) const {
     return false;

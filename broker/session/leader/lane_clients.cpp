@@ -5,6 +5,7 @@
 
 #include "broker/session/context/device_names.hpp"
 #include "broker/session/context/planted_fault.hpp"
+#include "broker/session/hop/state_request.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "broker/session/leader/session_owner.hpp"
 #include "cluster/lanes/lane_id.hpp"
@@ -15,6 +16,19 @@ using namespace storage;  // NOLINT: the records are the vocabulary of this file
 
 namespace {
 constexpr std::uint8_t sent_elsewhere = 0x9c;
+
+// Deltas and jobs are not queued, so a session that resumes gets the current ones.
+void request_instructions(LaneContext& context, const Session& session) {
+  const auto may_bring_any = [](const FilterView& row) {
+    return row.filter.starts_with("$state/") || row.filter.starts_with("$aws/");
+  };
+  if (std::ranges::none_of(session.filters, may_bring_any)) return;
+  const BytesView device = device_of_client(context.settings.fleet, session.client_id);
+  const LaneId lane = cluster::lane_of(device);
+  if (has_state_topics(device) && context.settings.leader_of(lane) != nowhere)
+    context.to_leader_of(lane, request_for_instructions(device));
+}
+
 }  // namespace
 
 void LaneClients::make_present(hop::Attach& attach, std::uint64_t epoch) {
@@ -253,6 +267,7 @@ void LaneClients::committed(LaneState& lane, const Bytes& client_id) {
       }
       session.connection = (*presence)->connection;
       session.epoch = (*presence)->epoch;
+      request_instructions(context_, session);
       session.queue.attach((*presence)->window);
       parts_.groups.tell_all(lane, session);
       parts_.queues.touch(lane, session);

@@ -54,7 +54,6 @@ void LaneClients::on(hop::Resume& resume) {
   put_row(lane, client_id, std::move(row), 0, unit);
   begin(client_id);
   unit.submit(true);
-  context_.notify(&DeviceEvents::on_resumed, client_id);
 }
 
 // This leader has stored the connection as lost with its node, unless the first Detach was

@@ -107,6 +107,23 @@ bool Publisher::has_subscriber(BytesView topic, const Route& client) {
   });
 }
 
+bool Publisher::has_rule(BytesView topic) {
+  match(topic);
+  return std::ranges::count(matches_.routes, Route::Kind::rule, &Route::kind) != 0;
+}
+
+void Publisher::report_discarded(const MessageView& view, const TopicClass& topic) {
+  match(view.topic);
+  std::vector<std::size_t> places;
+  for (const Route& route : matches_.routes) {
+    if (route.kind == Route::Kind::rule) places.push_back(static_cast<std::size_t>(route.owner));
+  }
+  for (hop::StreamAppend& notice : rules_.report_discarded(places, topic, view)) {
+    const Place place = settings_.leader_of(notice.lane);
+    if (place != nowhere) output_.hops[place].emplace_back(std::move(notice));
+  }
+}
+
 bool Publisher::has_durable_target(const MessageView& view, const TopicClass& topic) {
   if (view.retain || topic.is_appended()) return true;
   match(view.topic);

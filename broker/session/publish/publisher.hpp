@@ -54,8 +54,11 @@ class Publisher {
   void publish_later(hop::PublishLater later, const Waiter& waiter);
   // What the next publish also says of a command; it is done when that is on disk, too.
   void add_command_reply(hop::CommandReply reply) { command_reply_ = std::move(reply); }
+  // For an authorized message that is discarded: makes the state that it was for unfit for guards.
+  void report_discarded(const storage::MessageView& view, const TopicClass& topic);
   bool is_wanted(BytesView topic);       // By anybody.
   bool has_subscriber(BytesView topic);  // Rules do not count.
+  bool has_rule(BytesView topic);
   // Returns true if this client subscribes. For a connection of another node, any there counts.
   bool has_subscriber(BytesView topic, const Route& client);
   // Whether a publish of this topic would be stored for anybody.

@@ -57,6 +57,14 @@ void date_unmerged(hop::StreamAppend& notice, std::span<const hop::StreamAppend>
   notice.note_text = head.encode(rule, format_version_max);
 }
 
+hop::StreamAppend notice_of_unmerged(BytesView rule, BytesView device, MessageView report,
+                                     Repeat repeat) {
+  report.payload = "{}";
+  hop::StreamAppend notice = append_to_state(device, storage::Message::make(report), repeat);
+  notice.note_text = ReportHead{ReportHead::Kind::lost, {}}.encode(rule, format_version_max);
+  return notice;
+}
+
 void mark_ingested(std::span<hop::StreamAppend> appends) {
   for (hop::StreamAppend& each : appends) {
     if (is_dead(static_cast<StreamNote>(each.note))) each.note_text += ingest_mark;
@@ -114,8 +122,7 @@ void RuleEngine::ask(std::size_t place, const MessageRef& kept, const MessageVie
   if (rules_[place].name.empty()) return;
   RuleCounts& counts = counts_[place];
   const Rule& rule = rules_[place];
-  const LookupTable* const table =
-      place < settings_.rules.tables.size() ? settings_.rules.tables[place].get() : nullptr;
+  const LookupTable* const table = table_at(place);
   MessageView view = kept->view();
   view.user = received.user;
   view.expires_in = seconds_left(view, store_now_);
@@ -123,10 +130,8 @@ void RuleEngine::ask(std::size_t place, const MessageRef& kept, const MessageVie
     if (unmerged == nullptr || rule.stream != state_stream || settings_.fleet.devices_per_lane == 0)
       return;
     const bool has_own_key = rule.each_key && part.is_taken && !is_dead(part.note);
-    Rule::Outcome notice{
-        true, has_own_key ? part.key : rule.device_of(view, table), StreamNote::none, {}, "{}"};
-    notice.head.kind = ReportHead::Kind::lost;
-    unmerged->push_back(append_of(rule, std::move(notice), kept, repeat));
+    unmerged->push_back(notice_of_unmerged(
+        rule.name, has_own_key ? part.key : rule.device_of(view, table), kept->view(), repeat));
   };
   if (is_disabled(place)) {
     ++counts.passed_over;
@@ -187,6 +192,22 @@ std::span<hop::StreamAppend> RuleEngine::ask_all(std::span<const std::size_t> pl
   return finish();
 }
 
+std::span<hop::StreamAppend> RuleEngine::report_discarded(std::span<const std::size_t> places,
+                                                          const TopicClass& topic,
+                                                          const MessageView& received) {
+  appends_.clear();
+  if (settings_.fleet.devices_per_lane == 0) return appends_;
+  for (const std::size_t place : places) {
+    const Rule& rule = rules_[place];
+    if (rule.stream != state_stream) continue;
+    appends_.push_back(notice_of_unmerged(rule.name, rule.device_of(received, table_at(place)),
+                                          received, Repeat::none));
+  }
+  if (topic.kind == TopicKind::device_request || topic.kind == TopicKind::device_event)
+    appends_.push_back(notice_of_unmerged(state_stream, topic.name, received, Repeat::none));
+  return finish();
+}
+
 std::span<hop::StreamAppend> RuleEngine::finish() {
   if (!settings_.cluster.supports(Feature::report_evidence))
     rewrite_reports(appends_, settings_.cluster.format_version);
@@ -206,6 +227,8 @@ void RuleEngine::ingest(const TopicClass& target, const MessageView& received, R
     ask(place, message, received, repeat);
     return mark_ingested(std::span{appends_}.subspan(earlier));
   }
+  if (is_known && !received.sender.empty() && settings_.fleet.devices_per_lane != 0)
+    appends_.push_back(notice_of_unmerged(rule->name, received.sender, view, repeat));
   // A redrive gives the dead letter to the rule, if that writes to a stream.
   const char* const reason =
       is_known ? ": Basic Ingest cannot change device state" : ": there is no rule of this name";

@@ -44,6 +44,10 @@ class RuleEngine {
                                        const storage::MessageView& received, Repeat repeat);
   // Returns what becomes of the dead letter. None if its rule leaves it out.
   std::span<hop::StreamAppend> ask_again(const DeadLetter& letter);
+  // Returns a notice of an unmerged report for each state that the message was meant for.
+  std::span<hop::StreamAppend> report_discarded(std::span<const std::size_t> places,
+                                                const TopicClass& topic,
+                                                const storage::MessageView& received);
   // Returns the cost since the last call.
   RuleCost take_cost() { return std::exchange(cost_, {}); }
 
@@ -62,6 +66,9 @@ class RuleEngine {
                       const LookupTable* table);
   hop::StreamAppend append_of(const Rule& rule, Rule::Outcome&& outcome,
                               const storage::MessageRef& kept, Repeat repeat) const;
+  const LookupTable* table_at(std::size_t place) const {
+    return place < settings_.rules.tables.size() ? settings_.rules.tables[place].get() : nullptr;
+  }
   // These add to `appends_` too.
   void ingest(const TopicClass& target, const storage::MessageView& received, Repeat repeat);
   void redrive(const DeadLetter& letter);
