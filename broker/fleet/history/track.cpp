@@ -24,6 +24,25 @@ double detour_of(const TrackPoint& before, const TrackPoint& point, const TrackP
   return std::hypot(x - along * dx, y - along * dy);
 }
 
+// Judges the unchecked points by their neighbours in time, as FixFilter has judged the others.
+void drop_wild_points(std::vector<TrackPoint>& points) {
+  thin_track(points, SIZE_MAX);
+  const auto reaches = [](auto can_move, const TrackPoint& from, const TrackPoint& to) {
+    return can_move({from.lat, from.lon}, {to.lat, to.lon}, to.at - from.at);
+  };
+  std::size_t kept = 0;
+  for (std::size_t i = 0; i < points.size(); ++i) {
+    const TrackPoint point = points[i];
+    const bool is_jump =
+        point.is_unchecked && kept != 0 && !reaches(can_drive, points[kept - 1], point);
+    const bool is_confirmed = is_jump && i + 1 != points.size() &&
+                              !reaches(can_drive, points[kept - 1], points[i + 1]) &&
+                              reaches(can_fly, point, points[i + 1]);
+    if (!is_jump || is_confirmed) points[kept++] = point;
+  }
+  points.resize(kept);
+}
+
 }  // namespace
 
 bool thin_track(std::vector<TrackPoint>& points, std::size_t most) {
@@ -85,10 +104,10 @@ bool TrackBuilder::note_coordinates(const TimedSample& sample) {
   return has_any;
 }
 
-void TrackBuilder::Source::add_newest_fix(WallMillis now) {
+void TrackBuilder::Source::add_newest_fix(WallMillis now, bool is_unchecked) {
   const std::optional<GeoPosition> fix = fixes.newest(coordinates, now);
   if (!fix) return;
-  const TrackPoint point{fix->at, fix->lat(), fix->lon()};
+  const TrackPoint point{fix->at, fix->lat(), fix->lon(), is_unchecked};
   if (!points.empty() && points.back() == point) return;
   if (points.size() == 3 * history_points_max && thin_track(points, history_points_max))
     is_thinned = true;
@@ -113,7 +132,7 @@ void TrackBuilder::add(const TimedSample& sample) {
   source.fixes.note(source.coordinates, position, sample.values, sample.at,
                     sample.is_device_time ? device_clock : arrival);
   source.coordinates = std::move(position);
-  source.add_newest_fix(sample.at);
+  source.add_newest_fix(sample.at, sample.is_device_time && !source.fixes.last);
 }
 
 bool TrackBuilder::is_outranked(const TrackPoint& point, std::uint8_t rank) const {
@@ -129,7 +148,10 @@ bool TrackBuilder::is_outranked(const TrackPoint& point, std::uint8_t rank) cons
 
 DeviceTrack TrackBuilder::finish(std::size_t points) {
   DeviceTrack track;
-  for (auto& [rank, source] : sources_) source.add_newest_fix(FixFilter::any_later_time);
+  for (auto& [rank, source] : sources_) {
+    source.add_newest_fix(FixFilter::any_later_time);
+    drop_wild_points(source.points);
+  }
   for (const auto& [rank, source] : sources_) {
     for (const TrackPoint& point : source.points) {
       if (is_outranked(point, rank)) continue;

@@ -17,7 +17,12 @@ namespace naru::broker {
 struct TrackPoint {
   WallMillis at = 0;
   double lat = 0, lon = 0;
-  bool operator==(const TrackPoint&) const = default;
+  // Set if it has a time of the device's clock, and came without an earlier fix to be judged by.
+  bool is_unchecked = false;
+
+  bool operator==(const TrackPoint& other) const {
+    return at == other.at && lat == other.lat && lon == other.lon;
+  }
 };
 
 struct DeviceTrack {
@@ -46,7 +51,7 @@ class TrackBuilder {
     FixFilter fixes;
     bool is_thinned = false;
 
-    void add_newest_fix(WallMillis now);
+    void add_newest_fix(WallMillis now, bool is_unchecked = false);
   };
 
   bool note_coordinates(const TimedSample& sample);
