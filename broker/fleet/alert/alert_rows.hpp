@@ -138,7 +138,7 @@ struct OpenTrip {
   WallMillis heard_at = 0;  // The last sample that has shown the trip to go on; 0 if not stored.
   std::optional<OdometerReading> odometer{};
   std::optional<OdometerReading> odd_odometer{};  // A jump, until the next reading explains it.
-  std::uint64_t odometer_mm = 0;                  // The distance by the odometer.
+  std::uint64_t odometer_mm = 0;  // By the odometer, and by the fixes before its first reading.
   std::optional<GeoPosition>
       before_jump{};  // Set while `last` is further from it than speeds explain.
   Bytes tags{};       // A JSON object; empty if the definition carries none.

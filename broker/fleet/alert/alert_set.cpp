@@ -151,6 +151,9 @@ Result<void> AlertSet::parse(CompiledDefinition& definition, BytesView tags, Sou
   for (const JsonPath& path : fields.paths()) definition.inputs.push_back(add_input(path));
   if (definition.value) add_field_places(definition.value->root(), definition.value_inputs);
   for (std::size_t& place : definition.value_inputs) place = definition.inputs[place];
+  if (definition.odometer)
+    add_field_places(definition.odometer->root(), definition.odometer_inputs);
+  for (std::size_t& place : definition.odometer_inputs) place = definition.inputs[place];
   tag_keys_.insert(tag_keys_.end(), fields.tags().begin(), fields.tags().end());
   reads_position_ = reads_position_ || fields.reads_position();
   reads_tags_ = reads_tags_ || fields.reads_tags();

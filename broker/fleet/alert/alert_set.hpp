@@ -26,6 +26,7 @@ struct CompiledDefinition {
   std::vector<std::size_t> inputs{};  // For each field of the expressions, its AlertSet::Input.
   std::size_t condition_inputs = 0;   // So many of them, at the front, are read by `on` or `off`.
   std::vector<std::size_t> value_inputs{};  // The AlertSet::Input of each field of `value`.
+  std::vector<std::size_t> odometer_inputs{};
   std::vector<Bytes> carried_tags{};
   bool is_trip = false, each_feature = false;
   bool reads_position = false, reads_tags = false;  // In its expressions.

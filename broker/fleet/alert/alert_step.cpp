@@ -134,6 +134,20 @@ void apply_to_alert(DefinitionStep& step) {
   if (is_outside) end_visit(step);
 }
 
+void resume_alert(DefinitionStep& step, WallMillis since) {
+  const CompiledDefinition& alert = step.definition();
+  if (find_open_alert(step) != step.watch.alerts.open.end() ||
+      step.watch.find_pending(alert.id) != nullptr || step.test(alert.on) != true)
+    return;
+  const std::optional<DeviceScope::Lookup>& zone = step.nearest_zone();
+  if (zone && zone->side == ZoneSide::inside) follow_visit(step, *zone);
+  if (alert.for_ms == 0)
+    return raise_alert(step, since, step.describe_values(), step.times_of_values());
+  step.watch.alerts.pending.push_back(
+      {alert.id, since, false, step.describe_values(), step.times_of_values()});
+  step.watch.has_changed_alerts = true;
+}
+
 void step_silence(DefinitionStep& step) {
   using enum SampleNote::Kind;
   const CompiledDefinition& alert = step.definition();

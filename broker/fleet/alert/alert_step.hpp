@@ -17,7 +17,9 @@ namespace naru::broker {
 void pass_alert_time(DefinitionStep& step);
 // REQUIRES: the step has a sample.
 void apply_to_alert(DefinitionStep& step);
-// Both of these for an alert with `silent`.
+// Starts `for` without a sample, if the alert is closed and the state meets its condition.
+void resume_alert(DefinitionStep& step, WallMillis since);
+// Passes the time and applies the sample for an alert with `silent`.
 void step_silence(DefinitionStep& step);
 
 // Returns the event of a change that no report has caused.

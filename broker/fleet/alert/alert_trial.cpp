@@ -20,7 +20,7 @@ void AlertTrial::add(BytesView device, const Report& report, WallMillis received
     SampleNote note{.stamp = {at},
                     .is_device_time = sample.update.evidence.source == TimeSource::device_clock,
                     .batch_ms = report.span_ms()};
-    if (note.is_device_time) {
+    if (!sample.update.reported.empty()) {
       const ReplacedValues replaced = state.reported.replaced_by(sample.update.reported);
       note.compare(replaced, received_at - std::min(received_at, state.updated_at));
       backlog.before_merge(state, sample.update.reported, replaced, note);

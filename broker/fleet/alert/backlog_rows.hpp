@@ -56,7 +56,9 @@ struct Gap {
   FixFilter fixes;
   AlertState alerts;
   TripState trips;
-  std::vector<AlertEvent> held;  // The changes of alerts that no later change has reversed yet.
+  // The changes of alerts that no later change has reversed yet. One without JSON stands for a
+  // visit whose end the live watch has reported.
+  std::vector<AlertEvent> held;
 
   // As at `to`.
   StateLeaves last_sample;

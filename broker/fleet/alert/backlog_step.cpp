@@ -6,6 +6,7 @@
 
 #include "broker/fleet/alert/alert_step.hpp"
 #include "broker/fleet/alert/gap_filling.hpp"
+#include "broker/fleet/alert/open_trip.hpp"
 #include "broker/fleet/alert/watch_step.hpp"
 #include "storage/base/archive.hpp"
 
@@ -63,6 +64,58 @@ WallMillis newest_input_time(const WatchContext& context, const CompiledDefiniti
   return newest;
 }
 
+bool has_input_of(const AlertSet& set, const CompiledDefinition& definition,
+                  const StateLeaves& values) {
+  return std::ranges::any_of(
+      values, [&](const StateLeaf& leaf) { return set.is_input(definition, leaf.path); });
+}
+
+// Returns the time of the coordinates that the sample replaces, or nothing if it has none.
+std::optional<WallMillis> replaced_position_time(const StateSection& reported, StateLeaves values) {
+  std::erase_if(values, [](const StateLeaf& each) {
+    const PositionField field = position_field(each.path);
+    return field == PositionField::none || field == PositionField::validity;
+  });
+  if (values.empty()) return std::nullopt;
+  return reported.replaced_by(values).newest_at;
+}
+
+// A later gap has copies of the live trip, which must follow what an earlier gap has made of it.
+void correct_trip_copies(Gap& later, const OpenTrip& before, const OpenTrip& after) {
+  for (TripState* const state : {&later.trips, &later.joined}) {
+    for (OpenTrip& copy : state->open) {
+      if (copy.name != before.name || copy.started_at != before.started_at) continue;
+      copy.started_at = after.started_at;
+      copy.start = after.start;
+      copy.measured = after.measured;
+      if (after.top_speed != before.top_speed) copy.top_speed = after.top_speed;
+      for (const auto mm : {&OpenTrip::distance_mm, &OpenTrip::odometer_mm})
+        copy.*mm = std::max(copy.*mm + after.*mm, before.*mm) - before.*mm;
+    }
+  }
+}
+
+void correct_later_gaps(std::vector<Gap>& gaps, const Gap& filled,
+                        const std::vector<OpenTrip>& before, DeviceWatch& live) {
+  for (const OpenTrip& trip : before) {
+    const OpenTrip* const after = live.find_trip(trip.name);
+    for (Gap& each : gaps) {
+      if (after != nullptr && each.to > filled.to) correct_trip_copies(each, trip, *after);
+    }
+  }
+}
+
+// Keeps the late run from repeating the end of a visit that the sample after the gap has ended.
+void hold_ended_visits(const AlertSet& set, const DeviceWatch& live, Gap& gap) {
+  for (const OpenAlert& alert : gap.alerts.open) {
+    const CompiledDefinition* const definition = set.find(alert.definition);
+    const auto open = std::ranges::find(live.alerts.open, alert.name, &OpenAlert::name);
+    const bool goes_on = open != live.alerts.open.end() && open->raised_at == alert.raised_at;
+    if (definition != nullptr && definition->each_feature && !goes_on)
+      gap.held.push_back({alert.name, {}, AlertEvent::Kind::raised, gap.to, {}});
+  }
+}
+
 template <class T>
 std::size_t encoded_bytes(const T& value) {
   Bytes encoded;
@@ -80,31 +133,46 @@ bool is_usual_sample(const TimelineRow& timeline, const ReplacedValues& replaced
                                          std::max(timeline.usual_ms, usual_ms_min);
 }
 
+bool gap_overlaps(const Gap& gap, WallMillis from, WallMillis to) {
+  const auto is_within = [=](const auto& value) { return value.at >= from && value.at <= to; };
+  const auto has = [&](const auto& value) { return value && is_within(*value); };
+  const auto quotes = [=](const auto& entry) { return entry.measured.overlaps(from, to); };
+  const auto is_driven = [&](const OpenTrip& trip) {
+    return trip.started_at <= to || quotes(trip) || has(trip.odometer);
+  };
+  const auto is_parked = [&](const Parking& each) { return has(each.place) || has(each.odometer); };
+  using std::ranges::any_of;
+  return from <= gap.to &&
+         (gap.reached <= to || any_of(gap.values.leaves(), is_within) || has(gap.fixes.last) ||
+          any_of(gap.alerts.open, quotes) || any_of(gap.alerts.pending, quotes) ||
+          any_of(gap.held, quotes) || any_of(gap.trips.open, is_driven) ||
+          any_of(gap.joined.open, is_driven) || any_of(gap.trips.parked, is_parked));
+}
+
 void BacklogStep::before_merge(const DeviceState& state, const StateLeaves& values,
                                const ReplacedValues& replaced, SampleNote& sample) {
   const WallMillis at = sample.stamp.at;
   TimelineRow& timeline = backlog_.timeline;
+  if (!sample.is_device_time && timeline.usual_ms == 0) return;
   if (!backlog_.opened.empty() && backlog_.opened.front().to != at) keep_opened();
-  if (timeline.erased.overlaps(at, at)) {
+  if (sample.is_device_time && timeline.erased.overlaps(at, at)) {
     sample.kind = SampleNote::Kind::ignored;
     return;
   }
-  const bool is_taken = take_late(values, at);
-  if (is_usual_sample(timeline, replaced, at)) return;
+  if (sample.is_device_time) sample.taken_for = take_late(values, at);
+  const bool is_usual = is_usual_sample(timeline, replaced, at);
+  if (is_usual && newest_time(state.reported.leaves(), context_.wall + clock_tolerance) <= at)
+    return;
   bool is_late = false;
   std::map<WallMillis, std::vector<std::uint64_t>> paused;  // By the time of their last sample.
   for (const auto* const list : {&context_.set.alerts(), &context_.set.trips()}) {
     for (const CompiledDefinition& each : *list) {
-      const auto is_input = [&](const StateLeaf& leaf) {
-        return context_.set.is_input(each, leaf.path);
-      };
       if (each.is_silence_alert() || !each.applies_to(context_.device) ||
-          std::ranges::none_of(values, is_input))
+          std::ranges::count(sample.taken_for, each.id) != 0)
         continue;
-      const WallMillis newest = newest_input_time(context_, each, state.reported);
-      if (newest > at && !is_taken && !report_passed_alarm(each, state, values, at, newest))
-        is_late = true;
-      if (newest + step_ms_of(timeline) < at) paused[newest].push_back(each.id);
+      if (sample.is_device_time && is_missed(each, state, values, at)) is_late = true;
+      if (const auto from = is_usual ? std::nullopt : find_pause(each, state, values, at))
+        paused[*from].push_back(each.id);
     }
   }
   if (is_late && !sample.is_in_doubt && !sample.is_duplicate) leave_out(at);
@@ -113,9 +181,48 @@ void BacklogStep::before_merge(const DeviceState& state, const StateLeaves& valu
     gap.reached = from;
     gap.last_sample = values_read_by(context_.set, gap.definitions, values);
   }
-  if (replaced.newest_at == 0 || replaced.newest_at >= at) return;
+  if (is_usual || replaced.newest_at == 0 || replaced.newest_at >= at) return;
   const std::uint64_t usual = usual_ms_after(timeline, at - replaced.newest_at);
   if (std::exchange(timeline.usual_ms, usual) != usual) backlog_.has_changed_timeline = true;
+}
+
+bool BacklogStep::is_missed(const CompiledDefinition& definition, const DeviceState& state,
+                            const StateLeaves& values, WallMillis at) {
+  const WallMillis newest = newest_input_time(context_, definition, state.reported);
+  if (newest > at && has_input_of(context_.set, definition, values))
+    return !report_passed_alarm(definition, state, values, at, newest);
+  if (!definition.is_trip) return false;
+  const std::optional<GeoPosition> fix = find_position(values);
+  if (!fix || calls_position_invalid(values)) return false;
+  const WallMillis replaced_at = replaced_position_time(state.reported, values).value_or(0);
+  if (replaced_at > at) return replaced_at <= context_.wall + clock_tolerance;
+  // An open trip takes the newest fix, but a recorded one cannot.
+  return newest > at && live_.last_change_at(definition.id) > at &&
+         live_.find_trip(definition.name) == nullptr &&
+         has_left(live_.parking(definition.name), {at, true, fix->point(), at, {}, {}});
+}
+
+std::optional<WallMillis> BacklogStep::find_pause(const CompiledDefinition& definition,
+                                                  const DeviceState& state,
+                                                  const StateLeaves& values, WallMillis at) const {
+  WallMillis from = newest_input_time(context_, definition, state.reported);
+  std::uint64_t step_ms = step_ms_of(backlog_.timeline);
+  if (!has_input_of(context_.set, definition, values)) {
+    const auto position_at =
+        definition.is_trip ? replaced_position_time(state.reported, values) : std::nullopt;
+    if (!position_at) return std::nullopt;
+    // Positions that come apart from the other values have their own interval.
+    if (*position_at != from) step_ms = gap_step_ms_max;
+    from = std::max(from, *position_at);
+  }
+  for (const std::vector<Gap>* const gaps : {&backlog_.row.gaps, &backlog_.opened}) {
+    for (const Gap& gap : *gaps) {
+      if (gap.to <= context_.wall + clock_tolerance &&
+          std::ranges::count(gap.definitions, definition.id) != 0)
+        from = std::max(from, gap.to);
+    }
+  }
+  return from + step_ms < at ? std::optional{from} : std::nullopt;
 }
 
 // The alert has been closed since its last change, so a later sample is not a repeat.
@@ -187,6 +294,7 @@ void BacklogStep::keep_opened() {
     for (const OpenAlert& alert : live_.alerts.open) {
       if (is_own(alert)) gap.open_alerts.push_back(alert.name);
     }
+    hold_ended_visits(context_.set, live_, gap);
     std::ranges::copy_if(live_.trips.open, std::back_inserter(gap.joined.open), is_own);
     // A trip that the last sample has ended is recorded, with the straight way across the gap.
     for (const OpenTrip& trip : gap.trips.open) {
@@ -220,24 +328,24 @@ bool BacklogStep::make_room(WallMillis newest) {
   return true;
 }
 
-bool BacklogStep::take_late(const StateLeaves& values, WallMillis at) {
+std::vector<std::uint64_t> BacklogStep::take_late(const StateLeaves& values, WallMillis at) {
   std::vector<std::uint64_t> definitions;
   bool is_in_order = false;
   for (Gap& gap : backlog_.row.gaps) {
-    if (!gap.contains(at)) continue;
+    if (!gap.contains(at) || gap.to > context_.wall + clock_tolerance) continue;
     definitions.insert(definitions.end(), gap.definitions.begin(), gap.definitions.end());
     is_in_order = is_in_order || at <= gap.reached + gap.step_ms;
     if (!std::exchange(gap.is_filling, true)) backlog_.has_changed_gaps = true;
   }
-  if (definitions.empty()) return false;
+  if (definitions.empty()) return {};
   LateSample sample{at, values_read_by(context_.set, definitions, values)};
-  if (encoded_bytes(sample) > gap_bytes_max) return false;
+  if (encoded_bytes(sample) > gap_bytes_max) return {};
   const bool was_in_order = (!backlog_.waiting.empty() || backlog_.timeline.waiting_rows != 0) &&
                             backlog_.due <= context_.uptime + wait_ms_in_order;
   backlog_.due =
       context_.uptime + (is_in_order || was_in_order ? wait_ms_in_order : wait_ms_for_older);
   backlog_.waiting.push_back(std::move(sample));
-  return true;
+  return definitions;
 }
 
 void BacklogStep::leave_out(WallMillis at) {
@@ -253,11 +361,13 @@ void BacklogStep::fill(std::vector<LateSample> stored) {
     if (!gap.is_filling) continue;
     const auto first = std::ranges::upper_bound(stored, gap.reached, {}, &LateSample::at);
     const auto end = std::ranges::lower_bound(stored, gap.to, {}, &LateSample::at);
+    const std::vector<OpenTrip> before = live_.trips.open;
     GapFilling filling{context_, reading_, live_, gap};
     for (auto each = first; each < end; ++each) {
       if (!filling.add(*each)) is_left_out[static_cast<std::size_t>(each - stored.begin())] = true;
     }
     filling.finish(stored.empty());
+    correct_later_gaps(backlog_.row.gaps, gap, before, live_);
     backlog_.has_changed_gaps = true;
   }
   std::erase_if(backlog_.row.gaps, [](const Gap& each) {

@@ -5,7 +5,7 @@
 // the upload pauses, gap_filling.hpp runs them in the order of their times. A gap only moves
 // forward, so each sample counts once. A late sample that no gap takes is counted as left out.
 //
-// Only samples with a time of the device's clock take part.
+// Only a device that dates its samples has gaps. A sample without a time can end one.
 //
 // No IO. Lives for one call, and borrows all that it is given. A device has at most four gaps of
 // 8 KiB, each for a week.
@@ -31,6 +31,9 @@ struct Backlog {
 // Returns true if a sample that replaces these values needs no BacklogStep.
 bool is_usual_sample(const TimelineRow& timeline, const ReplacedValues& replaced, WallMillis at);
 
+// Returns true if the gap spans one of these times, or holds a value that was measured then.
+bool gap_overlaps(const Gap& gap, WallMillis from, WallMillis to);
+
 class BacklogStep {
  public:
   // It overwrites `reading`.
@@ -38,7 +41,8 @@ class BacklogStep {
               Backlog& backlog)
       : context_(context), reading_(reading), live_(live), backlog_(backlog) {}
 
-  // Call before the sample is merged. Marks a sample of an erased time as ignored.
+  // Call before the sample is merged. Sets SampleNote::taken_for, and marks a sample of an erased
+  // time as ignored.
   void before_merge(const DeviceState& state, const StateLeaves& values,
                     const ReplacedValues& replaced, SampleNote& sample);
   // Call when the live watch has seen the last sample, and before the backlog is stored.
@@ -50,8 +54,15 @@ class BacklogStep {
   void resume();
 
  private:
-  // Returns false if no gap contains the time.
-  bool take_late(const StateLeaves& values, WallMillis at);
+  // Returns the definitions of the gaps that contain the time.
+  std::vector<std::uint64_t> take_late(const StateLeaves& values, WallMillis at);
+  // For a sample that no gap has taken: returns true if it comes too late for the definition.
+  bool is_missed(const CompiledDefinition& definition, const DeviceState& state,
+                 const StateLeaves& values, WallMillis at);
+  // Returns the start of the definition's gap that the sample ends, if there is one.
+  std::optional<WallMillis> find_pause(const CompiledDefinition& definition,
+                                       const DeviceState& state, const StateLeaves& values,
+                                       WallMillis at) const;
   // For a late sample outside all gaps, with a field that newer ones have removed, such as an SOS.
   // Returns true if it raises the alert by itself. That is reported with its clear at `newest`.
   bool report_passed_alarm(const CompiledDefinition& alert, const DeviceState& state,

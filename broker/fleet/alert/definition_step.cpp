@@ -15,14 +15,16 @@ constexpr std::size_t event_values_bytes_max = 2'048;
 
 }  // namespace
 
-DeviceTags WatchContext::tags_at(WallMillis at) const {
+DeviceTags DefinitionStep::tags_at(WallMillis at) const {
   // A clock that is slightly behind must not put a live sample before the tags that were just set.
-  const bool is_live = !is_late() && at + clock_tolerance >= wall;
+  const bool is_batched = sample != nullptr && sample->batch_ms != 0;
+  const bool is_live = !context.is_late() && !is_batched && at + clock_tolerance >= context.wall;
+  DeviceTags present = decode_tags(context.conditions.tags_row);
   TagHistory history;
-  if (!is_live && tag_history_row != nullptr && storage::decode_row(*tag_history_row, history)) {
-    if (const DeviceTags* const earlier = history.find(at)) return *earlier;
-  }
-  return decode_tags(conditions.tags_row);
+  if (is_live || context.tag_history_row == nullptr ||
+      !storage::decode_row(*context.tag_history_row, history))
+    return present;
+  return history.rewind(std::move(present), at);
 }
 
 DefinitionStep::DefinitionStep(const WatchContext& its_context, const StateReading& its_reading,
@@ -33,15 +35,21 @@ DefinitionStep::DefinitionStep(const WatchContext& its_context, const StateReadi
       sample(its_sample),
       scope_(context.device, context.conditions, reading.position(), true) {
   scope_.set_time(now());
-  if (context.tag_history_row != nullptr) scope_.set_tags(context.tags_at(now()));
 }
 
 WallMillis DefinitionStep::now() const {
-  return sample == nullptr || sample->is_heartbeat ? context.wall : sample->stamp.at;
+  return sample == nullptr || sample->is_heartbeat ? context.wall
+                                                   : std::max(sample->stamp.at, not_before_);
 }
 
 WallMillis DefinitionStep::select(const CompiledDefinition& definition) {
   definition_ = &definition;
+  not_before_ = definition.reads_tags && !definition.is_trip
+                    ? std::min(watch.last_change_at(definition.id), context.wall)
+                    : 0;
+  if (definition.reads_tags && context.tag_history_row != nullptr &&
+      std::exchange(scope_tags_at_, now()) != now())
+    scope_.set_tags(tags_at(now()));
   values_.clear();
   WallMillis newest = 0;
   const auto note_time = [&](WallMillis at) {
@@ -100,7 +108,7 @@ MeasurementTimes DefinitionStep::times_of_values() const {
 
 Bytes DefinitionStep::describe_tags(WallMillis at) const {
   if (definition_->carried_tags.empty() || !context.stores_details) return {};
-  const DeviceTags tags = context.tags_at(at);
+  const DeviceTags tags = tags_at(at);
   JsonObjectWriter json;
   for (const Bytes& key : definition_->carried_tags) {
     const Bytes* const value = tags.find(key);

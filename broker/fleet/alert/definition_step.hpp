@@ -31,8 +31,6 @@ struct WatchContext {
   const std::vector<std::uint64_t>* late_for = nullptr;
 
   bool is_late() const { return late_for != nullptr; }
-  // Returns the tags that the device had at a time of measurement.
-  DeviceTags tags_at(WallMillis at) const;
 };
 
 class DefinitionStep {
@@ -71,7 +69,14 @@ class DefinitionStep {
   const SampleNote* const sample;
 
  private:
+  // Returns the tags that the device had at a time of measurement.
+  DeviceTags tags_at(WallMillis at) const;
+
   DeviceScope scope_;
+  // The last change of the selected alert, if that reads tags. An older sample counts as of this
+  // time, or it would undo what a change of tags has done.
+  WallMillis not_before_ = 0;
+  std::optional<WallMillis> scope_tags_at_;  // Set once `scope_` has the tags of that time.
   const CompiledDefinition* definition_ = nullptr;
   boost::container::small_vector<JsonSpan, 8> values_;  // Of definition_.
 };

@@ -53,7 +53,8 @@ struct SampleNote {
   bool repeats_time = false;    // Set if it replaces values of its own time.
   // Set if it does so with news, and some time after them. It is dated at its arrival then.
   bool is_heartbeat = false;
-  std::uint64_t batch_ms = 0;  // From the first to the last sample of its message.
+  std::uint64_t batch_ms = 0;              // From the first to the last sample of its message.
+  std::vector<std::uint64_t> taken_for{};  // The definitions for which a gap has taken it.
 
   // Sets `repeats_time` and `is_heartbeat`. The state was last written `pause_ms` ago.
   void compare(const ReplacedValues& replaced, std::uint64_t pause_ms);

@@ -21,6 +21,45 @@ void take_distances(OpenTrip& trip, const OpenTrip& counted) {
   trip.odometer_mm = less_or_zero(trip.odometer_mm, counted.odometer_mm);
 }
 
+// The sample after a gap can lack a fix or the odometer. The live trip then measures from values
+// before the gap. These two make it measure from the late run's last values instead.
+void measure_from_place(OpenTrip& trip, const GeoPosition& from, const GeoPosition& late) {
+  if (trip.last && trip.last->at <= late.at) {
+    trip.last = late;
+    trip.distance_mm = 0;
+  }
+  const double mm = 1000 * metres_between(from.point(), late.point());
+  trip.distance_mm = less_or_zero(trip.distance_mm, static_cast<std::uint64_t>(std::llround(mm)));
+}
+
+void measure_from_reading(OpenTrip& trip, const std::optional<OdometerReading>& late) {
+  if (!trip.odometer || !late) return;
+  if (trip.odometer->at < late->at) {
+    trip.odometer = late;
+    trip.odd_odometer.reset();
+  }
+  if (trip.odometer->mm >= late->mm)
+    trip.odometer_mm = std::min(trip.odometer_mm, trip.odometer->mm - late->mm);
+}
+
+void start_at_parking(OpenTrip& trip, const Parking& late) {
+  measure_from_reading(trip, late.odometer);
+  if (!trip.start || !late.place || trip.start->at >= late.place->at) return;
+  trip.measured = {};
+  trip.measured.add(late.place->at);
+  measure_from_place(trip, *trip.start, *late.place);
+  trip.start = late.place;
+}
+
+void update_parking(Parking& live, const Parking& late) {
+  const auto time_of = [](const auto& value) { return value ? value->at : 0; };
+  if (time_of(live.odometer) < std::max(time_of(late.odometer), time_of(late.place)))
+    live.odometer = late.odometer;
+  if (time_of(live.place) >= time_of(late.place)) return;
+  live.place = late.place;
+  live.was_cut = late.was_cut;
+}
+
 }  // namespace
 
 GapFilling::GapFilling(const WatchContext& context, StateReading& reading, DeviceWatch& live,
@@ -37,6 +76,14 @@ GapFilling::GapFilling(const WatchContext& context, StateReading& reading, Devic
                              find_live(*joined) == nullptr;
     return is_recorded || context_.set.find(definition) == nullptr;
   };
+  // A late trip that waits is recorded as it is, unless a live trip has taken over its way.
+  for (const std::uint64_t definition : gap.definitions) {
+    const auto late = std::ranges::find(run_.watch.trips.open, definition, &OpenTrip::definition);
+    if (late == run_.watch.trips.open.end() || !is_lost(definition)) continue;
+    const OpenTrip* const joined = find_joined(late->name);
+    if (joined == nullptr || joined->started_at != late->started_at)
+      end_trip(run_.watch, late->name, context_.device, TripEnd::silence, true);
+  }
   is_whole_ = std::erase_if(gap.definitions, is_lost) == 0;
   std::erase_if(run_.watch.trips.open, [&](const OpenTrip& each) {
     return std::ranges::count(gap.definitions, each.definition) == 0;
@@ -86,6 +133,7 @@ void GapFilling::finish(bool is_final) {
     take_events();
     close_alerts();
     close_trips();
+    move_parking(run_.watch);
     gap_.reached = gap_.to;
     return;
   }
@@ -99,8 +147,12 @@ void GapFilling::finish(bool is_final) {
     const auto has_ended = [&](const AlertEvent& each) {
       return each.kind == AlertEvent::Kind::trip && each.name == trip.name;
     };
-    if (std::ranges::none_of(whole.watch.events, has_ended)) join(trip, whole.watch);
+    const OpenTrip* const joined = find_joined(trip.name);
+    const bool begins_after = joined != nullptr && joined->started_at == gap_.to;
+    if (begins_after || std::ranges::none_of(whole.watch.events, has_ended))
+      join(trip, whole.watch);
   }
+  move_parking(whole.watch);
   gap_.values = std::move(run_.state.reported);
   gap_.fixes = std::move(run_.state.fixes);
   gap_.alerts = std::move(run_.watch.alerts);
@@ -115,9 +167,24 @@ void GapFilling::pair_alert_event(AlertEvent event) {
       std::ranges::find(context_.set.alerts(), event.name, &CompiledDefinition::name);
   if (live_.last_change_at(alert->id) < event.at) live_.note_change(alert->id, {event.at});
   if (first == gap_.held.end()) return gap_.held.push_back(std::move(event));
-  live_.add_event(std::move(*first));
-  live_.add_event(std::move(event));
+  if (!first->json.empty()) {
+    live_.add_event(std::move(*first));
+    live_.add_event(std::move(event));
+  }
   gap_.held.erase(first);
+}
+
+bool GapFilling::join_pending(const AlertEvent& raised) {
+  const std::vector<CompiledDefinition>& alerts = context_.set.alerts();
+  const auto alert = std::ranges::find(alerts, raised.name, &CompiledDefinition::name);
+  if (alert == alerts.end()) return false;
+  const auto open = std::ranges::find(live_.alerts.open, raised.name, &OpenAlert::name);
+  if (open != live_.alerts.open.end()) return open->raised_at == gap_.to + alert->for_ms;
+  PendingCondition* const pending = live_.find_pending(alert->id);
+  if (pending == nullptr || pending->since != gap_.to || pending->is_unknown) return false;
+  pending->since = less_or_zero(raised.at, alert->for_ms);
+  live_.has_changed_alerts = true;
+  return true;
 }
 
 void GapFilling::close_alerts() {
@@ -125,6 +192,7 @@ void GapFilling::close_alerts() {
   for (AlertEvent& event : std::exchange(gap_.held, {})) {
     const bool is_open_live = std::ranges::count(gap_.open_alerts, event.name) != 0;
     if (event.at >= gap_.to || is_open_live == (event.kind == raised)) continue;
+    if (event.kind == raised && join_pending(event)) continue;
     AlertEvent reverse = forced_alert_event(
         event.name, event.device, is_open_live ? raised : cleared, gap_.to, "gap_ended", true);
     live_.add_event(std::move(event));
@@ -149,6 +217,11 @@ bool GapFilling::join(const OpenTrip& late, DeviceWatch& late_watch) {
   OpenTrip* const trip = joined != nullptr ? find_live(*joined) : nullptr;
   if (trip == nullptr) return false;
   take_distances(*trip, *joined);
+  // A trip that has moved its start, as after a ferry, has not counted the way to it.
+  const bool has_moved_start = trip->start != joined->start;
+  if (!has_moved_start && joined->last && late.last && joined->last->at < late.last->at)
+    measure_from_place(*trip, *joined->last, *late.last);
+  measure_from_reading(*trip, late.odometer);
   trip->distance_mm += late.distance_mm;
   trip->odometer_mm += late.odometer_mm;
   raise_top_speed(*trip, late.top_speed);
@@ -163,6 +236,7 @@ bool GapFilling::join(const OpenTrip& late, DeviceWatch& late_watch) {
   if (stop != nullptr && late_stop != nullptr && stop->since <= gap_.to)
     stop->since = late_stop->since;
   *joined = late;
+  if (has_moved_start && joined->last) joined->last->at = gap_.to;
   live_.has_changed_alerts = live_.has_changed_trips = true;
   return true;
 }
@@ -175,15 +249,16 @@ void GapFilling::split(OpenTrip& joined) {
   if (stop != nullptr && stop->since <= gap_.to) {  // The device has not moved since the gap.
     const Bytes name = trip->name;
     live_.cancel(trip->definition);
-    live_.parking(name) = {name, trip->last, trip->odometer, false, trip->tags};
+    live_.parking(name) = parking_after(*trip, false);
     for (TripState* const state : {&live_.trips, &gap_.joined})
       std::erase_if(state->open, [&](const OpenTrip& each) { return each.name == name; });
     return;
   }
   take_distances(*trip, joined);
   trip->started_at = joined.started_at = gap_.to;
-  trip->start = joined.last;
-  trip->top_speed.clear();
+  trip->start = joined.start = joined.last;
+  if (trip->top_speed == joined.top_speed)
+    trip->top_speed.clear();  // Else it is from after the gap.
   trip->measured = {};
   joined.distance_mm = joined.odometer_mm = 0;
 }
@@ -212,6 +287,22 @@ void GapFilling::close_trips() {
              true);
   }
   take_events();
+}
+
+void GapFilling::move_parking(DeviceWatch& late_watch) {
+  for (const CompiledDefinition& definition : context_.set.trips()) {
+    if (std::ranges::count(gap_.definitions, definition.id) == 0) continue;
+    const OpenTrip* const late = late_watch.find_trip(definition.name);
+    const Parking parking =
+        late != nullptr ? parking_after(*late, true) : late_watch.parking(definition.name);
+    OpenTrip* const trip = live_.find_trip(definition.name);
+    if (trip == nullptr) {
+      update_parking(live_.parking(definition.name), parking);
+    } else if (trip->started_at > gap_.to) {
+      start_at_parking(*trip, parking);
+    }
+    live_.has_changed_trips = true;
+  }
 }
 
 }  // namespace naru::broker

@@ -42,6 +42,8 @@ class GapFilling {
   void take_events();
   void pair_alert_event(AlertEvent event);
   void close_alerts();
+  // Returns true if the live watch raises the alert for the same stretch, after its own `for`.
+  bool join_pending(const AlertEvent& raised);
   // Returns the live trip that this entry of Gap::joined stands for, or null if that has ended.
   OpenTrip* find_live(const OpenTrip& joined);
   OpenTrip* find_joined(BytesView name);
@@ -52,6 +54,8 @@ class GapFilling {
   void split(OpenTrip& joined);
   void end_lasted_stops();
   void close_trips();
+  // Moves the start of the trip after the gap to where the late run has left the device.
+  void move_parking(DeviceWatch& late_watch);
 
   WatchContext context_;
   StateReading& reading_;

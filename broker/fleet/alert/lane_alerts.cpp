@@ -70,13 +70,35 @@ Backlog& LaneAlerts::load_backlog(LaneState& lane, BytesView device, WatchDraft&
   return backlog;
 }
 
-std::vector<LateSample> LaneAlerts::drop_backlog(LaneState& lane, BytesView device,
-                                                 WatchDraft& draft, UnitDraft& unit) const {
+void LaneAlerts::drop_backlog(LaneState& lane, BytesView device, WatchDraft& draft,
+                              UnitDraft& unit) const {
   Backlog& backlog = load_backlog(lane, device, draft);
   backlog.row = {};
   backlog.due = never_wakes;
   backlog.has_changed_timeline = backlog.has_changed_gaps = true;
-  return rows_of(lane, device).take_waiting(backlog, unit);
+  rows_of(lane, device).take_waiting(backlog, unit);
+}
+
+void LaneAlerts::erase_backlog(LaneState& lane, BytesView device, MeasurementTimes::Span times,
+                               WatchDraft& draft, UnitDraft& unit) const {
+  Backlog& backlog = load_backlog(lane, device, draft);
+  std::vector<Gap>& gaps = backlog.row.gaps;
+  const auto is_erased = [&](const Gap& gap) {
+    return !gap.is_filling || gap_overlaps(gap, times.from, times.to);
+  };
+  for (LateSample& each : rows_of(lane, device).take_waiting(backlog, unit)) {
+    if (each.at >= times.from && each.at <= times.to) continue;
+    if (std::ranges::any_of(
+            gaps, [&](const Gap& gap) { return gap.contains(each.at) && is_erased(gap); })) {
+      backlog.timeline.left_out.add(each.at);
+    } else {
+      backlog.waiting.push_back(std::move(each));
+    }
+  }
+  std::erase_if(gaps, is_erased);
+  if (times.from <= context_.wall)
+    backlog.timeline.erased.add({times.from, std::min(times.to, context_.wall)});
+  backlog.has_changed_timeline = backlog.has_changed_gaps = true;
 }
 
 void LaneAlerts::run_waiting(LaneState& lane, BytesView device, WatchDraft& draft,
@@ -89,14 +111,21 @@ void LaneAlerts::run_waiting(LaneState& lane, BytesView device, WatchDraft& draf
 
 bool LaneAlerts::is_ordinary(LaneState& lane, BytesView device, const SampleNote& sample,
                              const ReplacedValues& replaced) const {
-  if (!sample.is_device_time || !stores_details()) return true;
-  const TimelineRow timeline = rows_of(lane, device).load_timeline();
-  return is_usual_sample(timeline, replaced, sample.stamp.at);
+  if (!stores_details()) return true;
+  const WatchRows rows = rows_of(lane, device);
+  const WallMillis at = sample.stamp.at;
+  const TimelineRow timeline = rows.load_timeline();
+  if (!sample.is_device_time && timeline.usual_ms == 0) return true;
+  if (!is_usual_sample(timeline, replaced, at)) return false;
+  // The sample after a gap need not have had the values that this one replaces.
+  return at + clock_tolerance >= context_.wall ||
+         std::ranges::none_of(rows.load_backlog().row.gaps,
+                              [at](const Gap& gap) { return gap.contains(at); });
 }
 
 void LaneAlerts::prepare(LaneState& lane, BytesView device, const DeviceState& state,
                          const StateLeaves& values, SampleNote& sample, WatchDraft& draft) {
-  if (!sample.is_device_time || values.empty()) return;
+  if (values.empty()) return;
   const ReplacedValues replaced = state.reported.replaced_by(values);
   sample.compare(replaced, context_.wall - std::min(context_.wall, state.updated_at));
   if (!stores_details()) return;
@@ -127,15 +156,19 @@ void LaneAlerts::on_tags_changed(LaneState& lane, BytesView device, const Device
   const AlertSet& set = definitions();
   if (!is_enabled() || !set.reads_tags()) return;
   const DeviceState state = load_state(lane, device);
-  if (state.reported.leaves().empty()) return;
-  DeviceTags earlier = select_tags(before, set.tag_keys());
-  const DeviceTags tags = decode_tags(rows_.latest(lane, {DeviceRowKind::tags, device}));
-  if (stores_details() && earlier != select_tags(tags, set.tag_keys())) {
-    WatchRows rows = rows_of(lane, device);
-    TagHistory history = rows.load_tag_history();
-    history.add(std::move(earlier), context_.wall);
+  const bool has_reported = !state.reported.leaves().empty();
+  const DeviceTags earlier = select_tags(before, set.tag_keys());
+  const DeviceTags tags =
+      select_tags(decode_tags(rows_.latest(lane, {DeviceRowKind::tags, device})), set.tag_keys());
+  WatchRows rows = rows_of(lane, device);
+  TagHistory history = rows.load_tag_history();
+  // The tags that a new device is given also hold for what it has measured before.
+  const bool is_new = !has_reported && earlier.tags.empty() && history.empty();
+  if (stores_details() && earlier != tags && !is_new) {
+    history.add(earlier, tags, context_.wall);
     rows.store(history, unit);
   }
+  if (!has_reported) return;
   const WallMillis newest = newest_time(state.reported.leaves(), context_.wall + clock_tolerance);
   WatchDraft draft = load(lane, device);
   run_waiting(lane, device, draft, unit);
@@ -379,14 +412,8 @@ LaneAlerts::Erased LaneAlerts::erase_between(LaneState& lane, BytesView device, 
                                              WallMillis to, UnitDraft& unit) {
   WatchDraft draft = load(lane, device);
   DeviceWatch& watch = draft.watch;
-  if (stores_details() && rows_.latest(lane, {DeviceRowKind::state, device}) != nullptr) {
-    const std::vector<LateSample> dropped = drop_backlog(lane, device, draft, unit);
-    TimelineRow& timeline = load_backlog(lane, device, draft).timeline;
-    for (const LateSample& each : dropped) {
-      if (each.at < from || each.at > to) timeline.left_out.add(each.at);
-    }
-    if (from <= context_.wall) timeline.erased.add({from, std::min(to, context_.wall)});
-  }
+  if (stores_details() && rows_.latest(lane, {DeviceRowKind::state, device}) != nullptr)
+    erase_backlog(lane, device, {from, to}, draft, unit);
   watch.alerts.visits.clear();
   for (Parking& each : watch.trips.parked) each = {each.name, {}, {}, each.was_cut, each.tags};
   const auto overlaps = [&](const OpenTrip& trip) {

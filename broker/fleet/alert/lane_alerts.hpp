@@ -104,9 +104,11 @@ class LaneAlerts {
   Backlog& load_backlog(LaneState& lane, BytesView device, WatchDraft& draft) const;
   // Returns an empty one if the device has none, or if it cannot be decoded.
   DeviceState load_state(const LaneState& lane, BytesView device) const;
-  // Deletes the gaps and the samples that wait, and returns those.
-  std::vector<LateSample> drop_backlog(LaneState& lane, BytesView device, WatchDraft& draft,
-                                       UnitDraft& unit) const;
+  // Deletes the gaps and the samples that wait.
+  void drop_backlog(LaneState& lane, BytesView device, WatchDraft& draft, UnitDraft& unit) const;
+  // Keeps only the uploads in progress that have nothing of these times.
+  void erase_backlog(LaneState& lane, BytesView device, MeasurementTimes::Span times,
+                     WatchDraft& draft, UnitDraft& unit) const;
   // Call before a trip is ended from outside: the late samples that have arrived belong to it.
   void run_waiting(LaneState& lane, BytesView device, WatchDraft& draft, UnitDraft& unit);
   WatchContext context_of(const LaneState& lane, BytesView device) const;

@@ -42,11 +42,16 @@ Bytes trip_place_json(const std::optional<GeoPosition>& place) {
 }
 
 // An odometer that is far behind the fixes is stuck, or has not been reported.
+bool is_odometer_behind(const OpenTrip& trip) {
+  constexpr std::uint64_t lag_mm_max = 1'000'000, lag_ms_max = 60'000;
+  if (!trip.odometer || !trip.last) return false;
+  const bool misses_end = trip.odometer->at + lag_ms_max < trip.last->at;
+  return trip.distance_mm > (misses_end ? 1 : 2) * trip.odometer_mm + lag_mm_max;
+}
+
 void write_trip_measures(const OpenTrip& trip, JsonObjectWriter& json) {
-  constexpr std::uint64_t lag_mm_max = 1'000'000;
-  const bool keeps_up =
-      trip.odometer_mm != 0 && trip.distance_mm <= 2 * trip.odometer_mm + lag_mm_max;
-  const bool is_by_odometer = trip.odometer && (keeps_up || !trip.last);
+  const bool is_by_odometer =
+      trip.odometer && !is_odometer_behind(trip) && (trip.odometer_mm != 0 || !trip.last);
   const bool is_known = is_by_odometer || trip.last;
   const std::uint64_t mm = is_by_odometer ? trip.odometer_mm : trip.distance_mm;
   json.raw("distance_m", is_known ? std::to_string((mm + 500) / 1000) : "");
@@ -99,13 +104,25 @@ void undo_jump(OpenTrip& trip, GeoPosition& last, GeoPoint to, const TripSample&
   last = before;
 }
 
-// An odometer can count in kilometres. One from before the trip also has the lead-in.
+// An odometer can count in kilometres. One from before the trip also has the lead-in, which
+// can be a dead zone unless the fixes show the vehicle near its parking place.
 bool can_rise(const OpenTrip& trip, const OdometerReading& from, std::uint64_t to_mm,
               const TripSample& sample) {
-  constexpr std::uint64_t mm_per_ms_max = 150;
+  constexpr std::uint64_t mm_per_ms_max = 150, unseen_ms_max = 3'600'000;
   const double slack_m = from.at < trip.started_at ? lead_in_m_max : 1'000;
-  const std::uint64_t millis = millis_since(std::max(from.at, trip.started_at), sample);
+  const bool is_near = trip.start && trip.start->at < trip.started_at && !has_long_lead_in(trip);
+  const WallMillis left_at =
+      trip.started_at - (is_near ? 0 : std::min(trip.started_at, unseen_ms_max));
+  const std::uint64_t millis = millis_since(std::max(from.at, left_at), sample);
   return to_mm > from.mm && to_mm - from.mm <= millimetres(slack_m) + millis * mm_per_ms_max;
+}
+
+// A fall within the trip's own count takes back a spike, unless the odometer has restarted at 0.
+void undo_spike(OpenTrip& trip, const OdometerReading& high, const OdometerReading& low,
+                const TripSample& sample) {
+  const std::uint64_t fall = high.mm - std::min(high.mm, low.mm);
+  const bool is_reset = low.mm < fall && can_rise(trip, {0, high.at}, low.mm, sample);
+  if (!is_reset && fall <= trip.odometer_mm) trip.odometer_mm -= fall;
 }
 
 // Returns false if the step is drift.
@@ -182,7 +199,8 @@ bool extend_trip(OpenTrip& trip, const TripSample& sample, bool is_stopping) {
 // A reading that falls, or rises faster than a vehicle drives, does not count. If the next one goes
 // on from it, the odometer was reset or has caught up with a way before the trip.
 bool read_odometer(OpenTrip& trip, const TripSample& sample) {
-  if (!sample.odometer_mm) return false;
+  if (!trip.odometer) trip.odometer_mm = trip.distance_mm;
+  if (!sample.odometer_mm || (!trip.odometer && !sample.is_odometer_current)) return false;
   const OdometerReading reading{*sample.odometer_mm, sample.at};
   const std::optional<OdometerReading> known = trip.odometer, odd = trip.odd_odometer;
   if ((known && reading.mm == known->mm) || (odd && reading.mm == odd->mm)) return false;
@@ -190,9 +208,7 @@ bool read_odometer(OpenTrip& trip, const TripSample& sample) {
     const bool follows_known = can_rise(trip, *known, reading.mm, sample);
     const bool follows_odd = odd && can_rise(trip, *odd, reading.mm, sample);
     if (follows_odd && (odd->mm > known->mm || !follows_known)) {
-      // A fall within the trip's own count takes back a spike.
-      if (odd->mm < known->mm && known->mm - odd->mm <= trip.odometer_mm)
-        trip.odometer_mm -= known->mm - odd->mm;
+      undo_spike(trip, *known, *odd, sample);
       trip.odometer_mm += reading.mm - odd->mm;
     } else if (follows_known) {
       trip.odometer_mm += reading.mm - known->mm;
@@ -214,9 +230,15 @@ void leave_parking(OpenTrip& trip, const Parking& parking, const TripSample& sam
     trip.start = trip.last = parking.place;
     trip.measured.add(parking.place->at);
   }
-  if (parking.odometer && (has_same_tags || sample.odometer_mm.value_or(0) <=
-                                                parking.odometer->mm + millimetres(handover_m_max)))
-    trip.odometer = parking.odometer;
+  if (!parking.odometer) return;
+  const bool is_near = sample.is_odometer_current &&
+                       sample.odometer_mm <= parking.odometer->mm + millimetres(handover_m_max);
+  if (has_same_tags || is_near) trip.odometer = parking.odometer;
+}
+
+Parking parking_after(const OpenTrip& trip, bool was_cut) {
+  return {trip.name, trip.last, is_odometer_behind(trip) ? std::nullopt : trip.odometer, was_cut,
+          trip.tags};
 }
 
 bool has_long_lead_in(const OpenTrip& trip) {
@@ -248,7 +270,7 @@ void end_trip(DeviceWatch& watch, BytesView name, BytesView device, TripEnd reas
   const WallMillis moved_at = std::max(trip->heard_at, trip->last ? trip->last->at : 0);
   watch.add_event(trip_event(*trip, device, stopped_at.value_or(moved_at), reason, is_late));
   watch.cancel(trip->definition);
-  watch.parking(trip->name) = {trip->name, trip->last, trip->odometer, !stopped_at, trip->tags};
+  watch.parking(trip->name) = parking_after(*trip, !stopped_at);
   watch.trips.open.erase(trip);
   watch.has_changed_trips = true;
 }

@@ -15,6 +15,7 @@ struct TripSample {
   WallMillis position_at = 0;
   Value speed;  // Null unless it is recent.
   std::optional<std::uint64_t> odometer_mm;
+  bool is_odometer_current = false;  // If not, no distance is measured from this reading.
 };
 
 enum class TripEnd : std::uint8_t {
@@ -30,9 +31,12 @@ enum class TripEnd : std::uint8_t {
 // Each returns false if the sample has changed nothing, as for a parked car whose position drifts.
 // `is_stopping` is set for the sample at which `end` becomes true.
 bool extend_trip(OpenTrip& trip, const TripSample& sample, bool is_stopping);
+// Call after extend_trip().
 bool read_odometer(OpenTrip& trip, const TripSample& sample);
 // Starts a new trip at the parking place, unless the way from there may belong to other tags.
 void leave_parking(OpenTrip& trip, const Parking& parking, const TripSample& sample);
+// Returns where the next trip starts if this one ends now.
+Parking parking_after(const OpenTrip& trip, bool was_cut);
 // For a trip that has just begun: returns true if it has counted more than the way from a car park.
 bool has_long_lead_in(const OpenTrip& trip);
 // Returns whether the fix is within the drift around the last one, or nothing without both.

@@ -6,23 +6,43 @@
 #include "broker/text/ascii_case.hpp"
 
 namespace naru::broker {
+namespace {
 
-void TagHistory::add(DeviceTags before, WallMillis now) {
-  constexpr std::size_t periods_max = 8;
-  constexpr WallMillis week = 604'800'000;
-  periods.push_back({now, std::move(before)});
-  while (periods.size() > periods_max || periods.front().until + week < now) {
-    known_since = periods.front().until;
-    periods.erase(periods.begin());
-  }
+void put_earlier_tag(DeviceTags& into, const DeviceTag& tag) {
+  std::erase_if(into.tags, [&](const DeviceTag& each) { return each.key == tag.key; });
+  into.tags.insert(std::ranges::lower_bound(into.tags, tag.key, {}, &DeviceTag::key), tag);
 }
 
-const DeviceTags* TagHistory::find(WallMillis at) const {
-  static const DeviceTags none;
-  if (at < known_since) return &none;
-  const auto period =
-      std::ranges::find_if(periods, [at](const Period& each) { return at < each.until; });
-  return period != periods.end() ? &period->tags : nullptr;
+}  // namespace
+
+void TagHistory::add(const DeviceTags& before, const DeviceTags& after, WallMillis now) {
+  constexpr std::size_t periods_max = 32;
+  constexpr WallMillis week = 604'800'000;
+  DeviceTags changed;
+  for (const DeviceTag& tag : after.tags) {
+    if (std::ranges::count(before.tags, tag) == 0) put_earlier_tag(changed, {tag.key, {}});
+  }
+  for (const DeviceTag& tag : before.tags) {
+    if (std::ranges::count(after.tags, tag) == 0) put_earlier_tag(changed, tag);
+  }
+  periods.push_back({now, std::move(changed)});
+  Period forgotten;
+  while (periods.size() > periods_max || periods.front().until + week < now) {
+    forgotten.until = periods.front().until;
+    for (const DeviceTag& tag : periods.front().tags.tags)
+      put_earlier_tag(forgotten.tags, {tag.key, {}});
+    periods.erase(periods.begin());
+  }
+  if (forgotten.until != 0) periods.insert(periods.begin(), std::move(forgotten));
+}
+
+DeviceTags TagHistory::rewind(DeviceTags present, WallMillis at) const {
+  if (at < known_since) return {};
+  for (auto period = periods.rbegin(); period != periods.rend() && at < period->until; ++period) {
+    for (const DeviceTag& tag : period->tags.tags) put_earlier_tag(present, tag);
+  }
+  std::erase_if(present.tags, [](const DeviceTag& each) { return each.value.empty(); });
+  return present;
 }
 
 DeviceTags select_tags(DeviceTags tags, const std::vector<Bytes>& keys) {

@@ -3,8 +3,9 @@
 // TagHistory has the earlier values of the tags that alerts and trips read. A sample that arrives
 // after a rental has ended still belongs to that rental.
 //
-// No IO. A value. Its fields are a stored format. It holds the last eight changes, and drops those
-// that are older than a week when it takes another one.
+// No IO. A value. Its fields are a stored format. It holds the last 32 changes, and forgets those
+// that are older than a week when it takes another one. Before a forgotten change, its tags are
+// unset.
 #pragma once
 
 #include "broker/fleet/device/device_tags.hpp"
@@ -15,7 +16,7 @@ namespace naru::broker {
 struct TagHistory {
   struct Period {
     WallMillis until = 0;  // The time of the change.
-    DeviceTags tags;
+    DeviceTags tags;       // The changed tags, as they were before. An empty value means unset.
 
     template <class Archive>
     void fields(Archive& a) {
@@ -27,9 +28,9 @@ struct TagHistory {
   std::vector<Period> periods;  // Oldest first.
 
   bool empty() const { return known_since == 0 && periods.empty(); }
-  void add(DeviceTags before, WallMillis now);
-  // Returns null if the present tags were in force at that time.
-  const DeviceTags* find(WallMillis at) const;
+  void add(const DeviceTags& before, const DeviceTags& after, WallMillis now);
+  // Returns the present tags without the changes since that time.
+  DeviceTags rewind(DeviceTags present, WallMillis at) const;
 
   template <class Archive>
   void fields(Archive& a) {

@@ -9,6 +9,7 @@ namespace naru::broker {
 namespace {
 
 constexpr WallMillis recent_ms = 60'000;  // An older speed or fix says nothing about a sample.
+constexpr WallMillis odometer_age_max = 5'000;  // It can come in a message of its own.
 
 void finish_trip(DefinitionStep& step, TripEnd reason, std::optional<WallMillis> stopped_at = {}) {
   end_trip(step.watch, step.definition().name, step.context.device, reason, step.context.is_late(),
@@ -32,6 +33,10 @@ TripSample measure_sample(DefinitionStep& step) {
   const Value metres = step.context.stores_details ? step.evaluate(trip.odometer) : Value{};
   if (metres.is_number() && metres.number() > 0 && metres.number() < odometer_m_max)
     sample.odometer_mm = static_cast<std::uint64_t>(std::llround(metres.number() * 1000));
+  sample.is_odometer_current =
+      sample.odometer_mm && std::ranges::any_of(trip.odometer_inputs, [&](std::size_t input) {
+        return step.reading.field(input).at + odometer_age_max >= at;
+      });
   return sample;
 }
 
@@ -63,13 +68,20 @@ void stay_parked(DefinitionStep& step, const TripSample& sample, bool has_stoppe
     parking.place = trip_place(sample.position.value_or(GeoPoint{}), sample.position_at);
     is_changed = true;
   }
-  if (sample.odometer_mm && (!parking.odometer || parking.odometer->mm != *sample.odometer_mm)) {
+  if (sample.odometer_mm && (parking.odometer ? parking.odometer->mm != *sample.odometer_mm
+                                              : sample.is_odometer_current)) {
     parking.odometer = {*sample.odometer_mm, sample.at};
     is_changed = true;
   }
   if (step.sample->kind == SampleNote::Kind::report && has_stopped) {
     const Bytes tags = step.describe_tags(sample.at);
-    if (std::exchange(parking.tags, tags) != tags) is_changed = true;
+    if (std::exchange(parking.tags, tags) != tags) {
+      // The way since the odometer's last reading belongs to the earlier tags.
+      if (!sample.is_odometer_current && parking.odometer && parking.place &&
+          parking.odometer->at < parking.place->at)
+        parking.odometer.reset();
+      is_changed = true;
+    }
   }
   if (is_changed && step.context.stores_details) step.watch.has_changed_trips = true;
 }
@@ -94,12 +106,15 @@ OpenTrip* begin_trip(DefinitionStep& step, const TripSample& sample) {
 // Returns true if the sample shows that the trip goes on.
 bool measure_trip(DefinitionStep& step, OpenTrip& trip, const TripSample& sample,
                   DefinitionStep::Truth ends) {
-  const std::uint64_t distance_before = trip.distance_mm + trip.odometer_mm;
+  const auto distances = [&trip] {
+    return trip.distance_mm + (trip.odometer ? trip.odometer_mm : 0);
+  };
+  const std::uint64_t before = distances();
   const bool is_stopped = step.watch.find_pending(trip.definition) != nullptr && ends != false;
-  bool is_changed = read_odometer(trip, sample);
-  if (!is_stopped && extend_trip(trip, sample, ends == true)) is_changed = true;
-  const bool goes_on = !is_stopped && (trip.distance_mm + trip.odometer_mm != distance_before ||
-                                       shows_activity(step, trip.last.has_value()));
+  bool is_changed = !is_stopped && extend_trip(trip, sample, ends == true);
+  if (read_odometer(trip, sample)) is_changed = true;
+  const bool goes_on =
+      !is_stopped && (distances() != before || shows_activity(step, trip.last.has_value()));
   if (goes_on && step.context.stores_details && sample.at > trip.heard_at) {
     trip.heard_at = sample.at;
     is_changed = true;
@@ -157,6 +172,26 @@ void apply_to_trip(DefinitionStep& step) {
   if (definition.silent_ms == 0 || step.watch.find_pending(definition.id) != nullptr) return;
   if (goes_on) step.watch.stop_timer(definition.id);
   step.watch.run_timer(definition.id, definition.silent_ms, step.context.uptime);
+}
+
+void apply_late_fix(DefinitionStep& step) {
+  const WallMillis at = step.sample->stamp.at;
+  OpenTrip* const trip = step.watch.find_trip(step.definition().name);
+  const PendingCondition* const stop = step.watch.find_pending(step.definition().id);
+  if (trip == nullptr || step.reading.position_at() != at || at < trip->started_at ||
+      (stop != nullptr && at > stop->since))
+    return;
+  const TripSample sample{at, step.sample->is_device_time, step.reading.position(), at, {}, {}};
+  if (extend_trip(*trip, sample, false)) step.watch.has_changed_trips = true;
+}
+
+bool has_stayed(DefinitionStep& step) {
+  const Bytes& name = step.definition().name;
+  const OpenTrip* const trip = step.watch.find_trip(name);
+  const TripSample sample = measure_sample(step);
+  return sample.position &&
+         !has_left(trip != nullptr ? parking_after(*trip, false) : step.watch.parking(name),
+                   sample);
 }
 
 }  // namespace naru::broker

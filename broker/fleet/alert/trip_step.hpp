@@ -19,5 +19,9 @@ namespace naru::broker {
 void pass_trip_time(DefinitionStep& step);
 // REQUIRES: the step has a sample.
 void apply_to_trip(DefinitionStep& step);
+// For a late sample: adds its fix to the open trip if no newer fix is known.
+void apply_late_fix(DefinitionStep& step);
+// Returns true if the device is still where its trip or its parking place has it.
+bool has_stayed(DefinitionStep& step);
 
 }  // namespace naru::broker

@@ -19,6 +19,10 @@ Row decode_watch_row(const Bytes* stored) {
   return row;
 }
 
+Bytes waiting_row_id(BytesView device, std::uint32_t number) {
+  return Bytes{device}.append(1, '\0').append(std::to_string(number));
+}
+
 std::size_t late_sample_bytes(const LateSample& sample) {
   constexpr std::size_t sample_overhead = 8, value_overhead = 3;
   std::size_t bytes = sample_overhead;
@@ -93,10 +97,6 @@ void WatchRows::store(Backlog& backlog, UnitDraft& unit) {
   if (backlog.has_changed_gaps) put(DeviceRowKind::gaps, backlog.row, unit);
 }
 
-Bytes WatchRows::waiting_row_id(std::uint32_t number) const {
-  return Bytes{device_}.append(1, '\0').append(std::to_string(number));
-}
-
 bool WatchRows::is_full(const Backlog& backlog) const {
   if (backlog.waiting.empty()) return false;
   std::size_t bytes = 0;
@@ -109,7 +109,8 @@ bool WatchRows::is_full(const Backlog& backlog) const {
 void WatchRows::append_waiting(Backlog& backlog, UnitDraft& unit) {
   std::uint32_t& count = backlog.timeline.waiting_rows;
   LateSamplesRow row;
-  if (count != 0) row = load<LateSamplesRow>(DeviceRowKind::late_samples, waiting_row_id(count));
+  if (count != 0)
+    row = load<LateSamplesRow>(DeviceRowKind::late_samples, waiting_row_id(device_, count));
   std::size_t bytes = count == 0 ? waiting_row_bytes : 0;
   for (const LateSample& each : row.samples) bytes += late_sample_bytes(each);
   for (auto each = backlog.waiting.begin(); each != backlog.waiting.end();) {
@@ -121,8 +122,8 @@ void WatchRows::append_waiting(Backlog& backlog, UnitDraft& unit) {
     }
     for (; each != backlog.waiting.end() && bytes < waiting_row_bytes; ++each)
       bytes += late_sample_bytes(row.samples.emplace_back(std::move(*each)));
-    rows_.put(lane_, {DeviceRowKind::late_samples, waiting_row_id(count)}, storage::encode_row(row),
-              unit);
+    rows_.put(lane_, {DeviceRowKind::late_samples, waiting_row_id(device_, count)},
+              storage::encode_row(row), unit);
   }
   backlog.waiting.clear();
 }
@@ -131,7 +132,7 @@ std::vector<LateSample> WatchRows::take_waiting(Backlog& backlog, UnitDraft& uni
   std::vector<LateSample> samples;
   const std::uint32_t count = std::exchange(backlog.timeline.waiting_rows, 0);
   for (std::uint32_t number = 1; number <= count; ++number) {
-    const Bytes id = waiting_row_id(number);
+    const Bytes id = waiting_row_id(device_, number);
     auto row = load<LateSamplesRow>(DeviceRowKind::late_samples, id);
     std::ranges::move(row.samples, std::back_inserter(samples));
     rows_.put(lane_, {DeviceRowKind::late_samples, id}, {}, unit);
@@ -164,7 +165,26 @@ void each_open_trips(const DeviceTable& table, BytesView first, const OpenTripsV
 }
 
 LeftOutSamples committed_left_out(const DeviceTable& table, BytesView device) {
-  return decode_watch_row<TimelineRow>(table.find({DeviceRowKind::timeline, device})).left_out;
+  const auto timeline =
+      decode_watch_row<TimelineRow>(table.find({DeviceRowKind::timeline, device}));
+  LeftOutSamples left_out = timeline.left_out;
+  for (std::uint32_t number = 1; number <= timeline.waiting_rows; ++number) {
+    const auto row = decode_watch_row<LateSamplesRow>(
+        table.find({DeviceRowKind::late_samples, waiting_row_id(device, number)}));
+    for (const LateSample& each : row.samples) left_out.add(each.at);
+  }
+  const auto row = decode_watch_row<GapsRow>(table.find({DeviceRowKind::gaps, device}));
+  for (const Gap& gap : row.gaps) {
+    for (const OpenTrip& trip : gap.trips.open) {
+      const auto joined = std::ranges::find(gap.joined.open, trip.name, &OpenTrip::name);
+      if (!gap.is_filling ||
+          (joined != gap.joined.open.end() && joined->started_at == trip.started_at))
+        continue;
+      left_out.add(trip.started_at);
+      left_out.add(gap.reached);
+    }
+  }
+  return left_out;
 }
 
 }  // namespace naru::broker

@@ -37,7 +37,6 @@ class WatchRows {
   Row load(DeviceRowKind kind, BytesView id) const;
   template <class Row>
   void put(DeviceRowKind kind, const Row& row, UnitDraft& unit);
-  Bytes waiting_row_id(std::uint32_t number) const;
   void append_waiting(Backlog& backlog, UnitDraft& unit);
 
   DeviceRows& rows_;
@@ -54,6 +53,7 @@ using OpenAlertsVisitor = std::function<bool(const Bytes&, std::vector<OpenAlert
 using OpenTripsVisitor = std::function<bool(const Bytes&, std::vector<OpenTrip>&)>;
 void each_open_alerts(const DeviceTable& table, BytesView first, const OpenAlertsVisitor& visit);
 void each_open_trips(const DeviceTable& table, BytesView first, const OpenTripsVisitor& visit);
+// Includes the samples that wait, and the first and last sample of each late trip that does.
 LeftOutSamples committed_left_out(const DeviceTable& table, BytesView device);
 
 }  // namespace naru::broker

@@ -89,14 +89,25 @@ void WatchStep::run_definition(DefinitionStep& step, const CompiledDefinition& d
   if (!applies_values) return pass_time(step);
   const SampleNote& sample = *step.sample;
   const bool has_new_tags = sample.kind == SampleNote::Kind::tags;
-  if (sample.kind == SampleNote::Kind::ignored || newest > sample.stamp.at ||
-      watch_.is_repeat(definition.id, sample))
+  if (sample.kind == SampleNote::Kind::ignored || watch_.is_repeat(definition.id, sample) ||
+      std::ranges::count(sample.taken_for, definition.id) != 0)
     return;
+  if (newest > sample.stamp.at) {
+    if (definition.is_trip) apply_late_fix(step);
+    return;
+  }
+  // Only a way that belongs to earlier tags may undo what their change has done to a trip.
+  const bool precedes_change =
+      definition.reads_tags &&
+      sample.stamp.at < std::min(watch_.last_change_at(definition.id), context_.wall);
+  if (precedes_change && definition.is_trip && has_stayed(step)) return;
   const bool had_changed = std::exchange(watch_.has_changed_alerts, false);
   if (!has_new_tags || definition.is_trip) pass_time(step);
-  if (!has_new_tags || definition.reads_tags)
+  if (!has_new_tags || definition.reads_tags) {
     definition.is_trip ? apply_to_trip(step) : apply_to_alert(step);
-  if (watch_.has_changed_alerts && !has_new_tags) watch_.note_change(definition.id, sample.stamp);
+    if (watch_.has_changed_alerts && (definition.is_trip || !precedes_change))
+      watch_.note_change(definition.id, sample.stamp);
+  }
   if (had_changed) watch_.has_changed_alerts = true;
 }
 
@@ -117,6 +128,9 @@ void WatchStep::retire_alerts(DefinitionStep& step) {
       step.select(*next);
       const bool has_signal = !next->value || reading_.field(next->value_inputs.front()).at != 0;
       if (has_signal && (!next->on || step.test(next->on) != false)) {
+        std::vector<ZoneVisit>& visits = watch_.alerts.visits;
+        const auto visit = std::ranges::find(visits, alert.definition, &ZoneVisit::definition);
+        if (visit != visits.end() && next->reads_position) visit->definition = next->id;
         alert.definition = next->id;
         continue;
       }
@@ -147,9 +161,23 @@ void WatchStep::retire_trips(DefinitionStep& step) {
   }
 }
 
+// A pending condition does not name its alert, so each alert that could be its successor is tested.
+void WatchStep::resume_pending(DefinitionStep& step) {
+  WallMillis since = 0;
+  for (const PendingCondition& each : watch_.alerts.pending) {
+    if (is_retired(each.definition)) since = std::max(since, each.since);
+  }
+  if (since == 0) return;
+  for (const CompiledDefinition& alert : context_.set.alerts()) {
+    if (!alert.is_silence_alert() && is_concerned(alert) && watch_.last_change_at(alert.id) == 0)
+      resume_alert(step, std::max(since, step.select(alert)));
+  }
+}
+
 void WatchStep::retire_definitions(DefinitionStep& step) {
   retire_alerts(step);
   retire_trips(step);
+  if (step.sample == nullptr) resume_pending(step);
   const auto has_retired = [this](const auto& entry) { return is_retired(entry.definition); };
   AlertState& alerts = watch_.alerts;
   std::erase_if(watch_.timers, has_retired);

@@ -3,8 +3,8 @@
 // WatchStep runs all alerts and trips of a device for one sample, or for the passing of time. The
 // lanes, the trials and the gaps all use it.
 //
-// A sample is late for a definition if that reads a newer value. It is skipped here, and
-// backlog_step.hpp deals with it.
+// A sample is late for a definition if that reads a newer value, or if a gap has taken it. It is
+// skipped here, and backlog_step.hpp deals with it.
 //
 // No IO. Lives for one call, and borrows all that it is given.
 #pragma once
@@ -37,6 +37,7 @@ class WatchStep {
   bool is_retired(std::uint64_t definition, const Bytes& name) const;
   void retire_alerts(DefinitionStep& step);
   void retire_trips(DefinitionStep& step);
+  void resume_pending(DefinitionStep& step);
 
   WatchContext context_;
   const StateReading& reading_;

@@ -115,7 +115,7 @@ class Car:
 
     def __init__(self):
         self.values, self.fix, self.last_fix = {}, None, None
-        self.raised, self.due, self.held = set(), {}, {}
+        self.raised, self.due, self.held = {}, {}, {}
         self.trip, self.place, self.was_cut = None, None, False
         self.events, self.trips = [], []
 
@@ -132,8 +132,15 @@ class Car:
 
     def raise_alert(self, alert, at):
         self.events.append((at, "raised", alert))
-        self.raised.add(alert)
+        self.raised[alert] = at
         del self.due[alert]
+
+    def joins(self, alert, at, due):
+        """A stretch that goes on after the gap raises its alert once."""
+        if self.due.get(alert) == due and self.held[alert]:
+            self.due[alert] = at
+            return True
+        return self.raised.get(alert) == due
 
     def end_trip(self, reason):
         trip, self.trip = self.trip, None
@@ -176,7 +183,7 @@ class Car:
                 self.due.pop(alert, None)
             if clear and alert in self.raised:
                 self.events.append((now, "cleared", alert))
-                self.raised.remove(alert)
+                del self.raised[alert]
             self.held[alert] = when
 
     def travel(self, sample, fix):
@@ -212,38 +219,51 @@ class Car:
         return self.fix and self.place and metres_on_earth(self.place, self.fix) < drift
 
 
-def late_pairs(events, live, gap_end):
-    """Late changes come in pairs, so that the present state of each alert stays as it is."""
+def late_pairs(events, raised, live, gap_end):
+    """Late changes come in pairs, so that the present state of each alert stays as it is.
+
+    `raised` has the alerts that were open at the end of the gap.
+    """
     for alert in {each[2] for each in events}:
         changes = [each for each in events if each[2] == alert]
         if len(changes) % 2:
             at, kind, _ = changes[-1]
-            if at >= gap_end or (kind == "raised") == (alert in live.raised):
+            if at >= gap_end or (kind == "raised") == (alert in raised):
+                changes.pop()
+            elif alert == "stays-at-site" and live.joins(alert, at, gap_end + LASTS_MS):
                 changes.pop()
             else:
                 changes.append((gap_end, "cleared" if kind == "raised" else "raised", alert))
         yield from changes
 
 
-def results(drive, zones):
+def results(drive, zones, delay=None):
     """Returns the live and the late events, and the live and the late trips.
 
     An event is (time, kind, alert). At one time, a clear comes before a raise.
     A trip is (start time, end time, reason, top speed, metres).
+    The late samples run after `delay` further live samples, or else after all.
     """
-    car, late_events, late_trips = Car(), [], []
+    car = Car()
     for sample in live_samples(drive.before):
         car.take(sample, zones)
     if car.trip:
         car.end_trip("tags_changed")
-    for sample in live_samples(drive.after, car.values["at"]):
-        ends_gap = car.values["at"] < drive.late[0]["at"] < sample["at"]
-        car.wait(sample)
-        then = copy.deepcopy(car) if ends_gap else None
+    samples = list(live_samples(drive.after, car.values["at"]))
+    newest, *later = (each for each in samples if each["at"] > drive.late[0]["at"])
+    for sample in samples[:samples.index(newest)]:
         car.take(sample, zones)
-        if then:
-            then.events, then.trips = [], []
-            for each in [*drive.late, sample]:
-                then.take(each, zones)
-            late_events, late_trips = sorted(late_pairs(then.events, car, sample["at"])), then.trips
-    return sorted(car.events), late_events, car.trips, late_trips
+    car.wait(newest)
+    then = copy.deepcopy(car)
+    then.events, then.trips = [], []
+    for sample in [*drive.late, newest]:
+        then.take(sample, zones)
+    car.take(newest, zones)
+    raised, sooner = set(car.raised), later[:delay]
+    for sample in sooner:
+        car.take(sample, zones)
+    events, car.events = sorted(car.events), []
+    late_events = sorted(late_pairs(then.events, raised, car, newest["at"]))
+    for sample in later[len(sooner):]:
+        car.take(sample, zones)
+    return events + sorted(car.events), late_events, car.trips, then.trips

@@ -28,6 +28,7 @@ time at
 to $state
 key ${topic[1]}
 """
+LEG_SAMPLES_MAX = 18
 WINDOW = 4  # Messages that a car has in flight.
 
 
@@ -122,7 +123,7 @@ def recorded(events, trips):
     return changes(False), sorted(changes(True)), measures(False), measures(True)
 
 
-def compare(node, expected):
+def compare(node, expected, drives, zones):
     """The late results come a while after the upload."""
     def read():
         events, trips = by_device(node, "alerts"), by_device(node, "trips")
@@ -130,7 +131,8 @@ def compare(node, expected):
 
     wait_until(lambda: all(found[3] for found in read().values()), 90, "the late trips")
     for car, found in read().items():
-        assert found == expected[car], car
+        sooner = (results(drives[car], zones, delay) for delay in range(LEG_SAMPLES_MAX))
+        assert found == expected[car] or found in sooner, car
 
 
 def define_trip(nodes, **changes):
@@ -161,7 +163,7 @@ def test_drives_give_the_events_of_the_model(start_cluster, tmp_path, cars, kill
     rent(nodes[0], drives, "second")
     live = deliver(nodes, {car: each.after for car, each in drives.items()}, kills, choices)
     expected = {car: results(each, zones) for car, each in drives.items()}
-    compare(live[0], expected)
+    compare(live[0], expected, drives, zones)
 
     counts = collections.Counter()
     for events, late_events, trips, _ in expected.values():

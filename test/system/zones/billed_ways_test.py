@@ -1,0 +1,289 @@
+"""Each metre is billed once and to its renter, and each event is reported once, whatever a tracker
+leaves out or sends late."""
+
+import json
+import time
+
+import pytest
+
+from http_api import with_api
+from narud_server import DEFAULT_SECTIONS, STATE_RULE, wait_until
+from tracker_examples import sections
+
+SECTIONS = f"""{DEFAULT_SECTIONS}
+{STATE_RULE}time ts
+
+rule batch
+from batch/+
+split samples
+time ts
+to $state
+key ${{topic[1]}}
+"""
+DRIVE = {"begin": "speed > 5", "for": "5m", "tags": "rental"}
+BY_ODOMETER = {**DRIVE, "odometer": "odo"}
+METRE = 1 / 111_195  # In degrees of latitude.
+NO_FIX = {"lat": 0, "lon": 0}
+
+
+def without(samples, *fields):
+    return [{key: each[key] for key in each if key not in fields} for each in samples]
+
+
+class Car:
+    """Drives north or south, with a sample every ten seconds from yesterday on."""
+
+    def __init__(self, node, client):
+        self.node, self.client = node, client
+        self.now, self.north, self.driven = int(time.time()) - 86_400, 0, 0
+
+    def go(self, count, step=150, **more):
+        samples = []
+        for _ in range(count):
+            self.now += 10
+            self.north += step
+            self.driven += abs(step)
+            place = {"lat": 50 + self.north * METRE, "lon": 8, "odo": 1_000_000 + self.driven}
+            samples.append({"ts": self.now, "speed": abs(step) * 36 // 100, **place, **more})
+        return samples
+
+    def park(self, count, **more):
+        return self.go(count, 0, **more)
+
+    def publish(self, topic, body):
+        assert self.client.publish(topic, json.dumps(body), 1).code < 0x80
+
+    def send(self, samples):
+        for each in samples:
+            self.publish("vehicles/car/telemetry", each)
+
+    def upload(self, samples):
+        """A request to end a trip runs the late samples at once."""
+        self.send(samples)
+        assert self.node.api("POST", "/v1/devices/car/trips/none/end")[0] == 404
+
+    def define(self, path, body):
+        assert self.node.api("PUT", f"/v1/{path}", body)[0] < 300
+
+    def tag(self, **tags):
+        assert self.node.api("PATCH", "/v1/devices/car/tags", {"tags": tags})[0] == 200
+
+    def listed(self, kind, field):
+        return [each.get(field) for each in self.node.get(f"/v1/devices/car/{kind}")[kind]]
+
+    def has_left_out(self):
+        return "left_out" in self.node.get("/v1/devices/car/trips")
+
+    def expect_trips(self, *metres):
+        self.send(without(self.park(2), "odo"))
+        self.now += 600
+        self.send(without(self.park(1), "odo"))
+        assert self.listed("trips", "distance_m") == pytest.approx(metres, abs=5)
+
+
+@pytest.fixture
+def car(start_broker, join):
+    node = start_broker(with_api(""), SECTIONS)
+    car = Car(node, join(node))
+    car.define("trips/drive", DRIVE)
+    return car
+
+
+@pytest.mark.parametrize("trip", [DRIVE, BY_ODOMETER], ids=["fixes", "odometer"])
+@pytest.mark.parametrize("ahead", [0, 3])
+@pytest.mark.parametrize("has_parked", [False, True])
+def test_a_gap_ends_without_a_fix_or_an_odometer(car, trip, ahead, has_parked):
+    car.define("trips/drive", trip)
+    car.send(car.park(3) + car.go(0 if has_parked else 4))
+    late = car.go(20) + without(car.park(35 if has_parked else 0), "odo")
+    newest = without(car.go(1, 0 if has_parked else 150, **NO_FIX), "odo")
+    car.upload(newest + car.go(ahead) + late)
+    car.send(car.go(10 - ahead))
+    car.expect_trips(*([3000, 1500] if has_parked else [5250]))
+
+
+@pytest.mark.parametrize("lacks", ["speed", "ts"])
+def test_a_gap_ends_without_a_speed_or_a_time(car, lacks):
+    car.send(car.park(3))
+    late = car.go(20) + car.park(35)
+    car.upload(without(car.park(1, **NO_FIX), lacks) + late)
+    car.expect_trips(3000)
+
+
+def test_positions_that_follow_their_speeds_count(car):
+    car.send(car.park(3))
+    samples = car.go(5) + car.go(5, -150) + car.park(1)
+    car.send(without(samples, "lat", "lon", "odo") + without(samples, "speed"))
+    car.expect_trips(1500)
+    assert not car.has_left_out()
+
+
+def test_positions_that_follow_their_trip_are_left_out(car):
+    car.define("trips/drive", {"begin": "speed > 5"})
+    car.send(car.park(3))
+    samples = car.go(5) + car.park(1)
+    car.send(without(samples, "lat", "lon", "odo"))
+    car.publish("batch/car", {"samples": without(samples, "speed")})
+    assert car.has_left_out()
+
+
+def test_an_alert_does_not_hide_what_a_trip_has_left_out(car):
+    car.define("trips/drive", {"begin": "speed > 5"})
+    car.define("alerts/fast", {"when": "speed > 130"})
+    car.send(car.park(3) + car.go(3))
+    late = car.go(10)
+    car.upload(car.park(1) + late)
+    assert car.has_left_out()
+
+
+def test_a_trip_has_two_gaps(car):
+    car.send(car.park(3))
+    late = car.go(10)
+    car.send(car.go(2))
+    late += car.go(10) + car.go(10, -150)
+    car.upload(car.go(1) + late)
+    car.expect_trips(car.driven)
+
+
+def test_a_late_stop_keeps_the_top_speed_after_it(car):
+    car.send(car.park(3) + car.go(3))
+    late = car.park(35) + car.go(3)
+    car.upload(car.go(1) + car.go(1, 400) + car.go(1) + late)
+    car.expect_trips(450, 1150)
+    assert car.listed("trips", "top_speed") == [54, 144]
+
+
+@pytest.mark.parametrize("is_erased", [False, True])
+def test_a_late_trip_that_waits_shows_and_goes_only_with_its_own_range(car, is_erased):
+    car.send(car.park(3))
+    late, rest = car.go(20), car.park(35)
+    car.upload(car.park(1) + late)
+    was_shown = car.has_left_out()
+    to = (late[5]["ts"] if is_erased else car.now - 86_400) * 1000
+    assert car.node.api("DELETE", f"/v1/devices/car?from={to - 1000}&to={to}")[0] < 300
+    car.upload(rest)
+    car.expect_trips(*([] if is_erased else [3000]))
+    assert was_shown
+    assert car.has_left_out() == is_erased
+
+
+def test_the_fixes_give_what_the_odometer_misses(car):
+    car.define("trips/drive", BY_ODOMETER)
+    car.send(car.park(3) + car.go(20) + without(car.go(15) + car.park(35) + car.go(10), "odo"))
+    car.send(car.go(20))
+    car.expect_trips(5250, 4500)
+
+
+def test_the_odometer_gives_a_dead_zone(car):
+    car.define("trips/drive", BY_ODOMETER)
+    car.send(car.park(3) + car.go(10))
+    car.go(120)
+    car.send(car.go(10))
+    car.expect_trips(1500, 19_500)
+
+
+def test_a_reset_of_the_odometer_takes_nothing_back(car):
+    car.define("trips/drive", BY_ODOMETER)
+    readings = [10, 10, 160, 310, 460, 610, 20, 170, 320]
+    samples = car.park(2) + car.go(7)
+    car.send([{**each, "odo": odo} for each, odo in zip(samples, readings, strict=True)])
+    car.expect_trips(900)
+
+
+@pytest.mark.parametrize("has_reported", [False, True])
+def test_a_trip_carries_the_tags_of_its_time(car, has_reported):
+    car.define("alerts/blocked", {"when": "tag('status') = 'blocked'"})
+    car.tag(rental="A", plate="P")
+    car.send(car.park(int(has_reported)))
+    for number in range(40):
+        car.tag(status=str(number))
+    car.tag(rental="B")
+    car.define("trips/drive", {**DRIVE, "tags": "rental, plate"})
+    car.send(car.park(1) + car.go(2))
+    car.expect_trips(300)
+    assert car.listed("trips", "tags") == [{"rental": "A", "plate": "P"}]
+
+
+def test_a_batch_from_just_before_a_handover_is_the_last_renters(car):
+    car.tag(rental="A")
+    car.now = int(time.time()) - 41
+    car.send(car.park(1))
+    car.tag(rental="B")
+    car.publish("batch/car", {"samples": car.go(3)})
+    assert [each["tags"] for each in car.node.get("/v1/open-trips")["trips"]] == [{"rental": "A"}]
+
+
+def test_an_older_sample_does_not_undo_a_change_of_tags(car):
+    car.define("alerts/open", {"when": "not locked and tag('status') = 'rented'"})
+    car.define("trips/drive", {"begin": "tag('status') = 'rented'"})
+    car.tag(status="free")
+    car.send(car.park(3, locked=False))
+    car.tag(status="rented")
+    car.send(car.park(3, locked=False))
+    assert (car.listed("events", "event"), car.listed("trips", "reason")) == (["raised"], [])
+    car.send(car.park(1, locked=True))
+    assert car.listed("events", "event") == ["raised", "cleared"]
+
+
+def define_visits(car, **more):
+    lots = [
+        {
+            "type": "Feature",
+            "properties": {"name": name, "radius": 100},
+            "geometry": {"type": "Point", "coordinates": [8, 50 + 600 * number * METRE]},
+        }
+        for number, name in enumerate("ABC")
+    ]
+    car.define("zones/lots", {"geojson": lots})
+    car.define("alerts/visit", {"when": "in_zone('lots')", "each_feature": True, **more})
+
+
+def test_late_samples_repeat_no_visit(car):
+    define_visits(car)
+    car.send(car.park(3))
+    late = car.go(8)
+    car.upload(car.park(1) + late)
+    assert car.listed("events", "feature") == list("AACBB")
+
+
+@pytest.mark.parametrize("ahead", [1, 8])
+def test_late_samples_repeat_no_alert_with_a_duration(car, ahead):
+    car.define("alerts/fast", {"when": "speed > 50", "for": "1m"})
+    car.send(car.park(3))
+    late = car.go(10)
+    car.upload(car.go(ahead) + late)
+    car.send(car.go(8) + car.park(1))
+    assert car.listed("events", "event") == ["raised", "cleared"]
+
+
+def test_an_edit_keeps_a_visit(car):
+    define_visits(car)
+    car.send(car.park(1))
+    define_visits(car, match="c*")
+    car.send(car.go(1, 600))
+    assert car.listed("events", "feature") == list("AAB")
+
+
+def test_an_edit_keeps_a_pending_condition(car):
+    car.define("alerts/door", {"when": "door", "for": "1h"})
+    car.send(car.park(1, door=True))
+    car.define("alerts/door", {"when": "door", "for": "1s"})
+    wait_until(lambda: car.listed("events", "event") == ["raised"], what="the alert")
+
+
+def latitudes(node):
+    return [lat for _, lat in node.get("/v1/devices/car/track")["geometry"]["coordinates"]]
+
+
+def test_a_track_has_no_wild_fix_of_a_reversed_buffer(car):
+    car.send(reversed(car.go(3) + car.go(1, lat=45) + car.go(3)))
+    assert [round(lat) for lat in latitudes(car.node)] == [50] * 6
+
+
+def test_a_track_has_no_position_without_satellites(start_broker, join):
+    node = start_broker(with_api(""), sections("teltonika"))
+    car = Car(node, join(node))
+    for minute, (lat, satellites) in enumerate([(50, 9), (50.04, 0), (50.001, 9)]):
+        values = {"ts": (car.now + 60 * minute) * 1000, "latlng": f"{lat},8", "sat": satellites}
+        car.publish("teltonika/car/data", {"state": {"reported": values}})
+    assert latitudes(node) == [50, 50.001]
