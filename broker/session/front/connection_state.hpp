@@ -175,6 +175,8 @@ struct GatewayState {
 
   // A command from one of this broker's bridges that awaits the client's PUBACK.
   mqtt::PacketId handed_id = 0;
+  storage::MessageRef handed;
+  Instant handed_at;
   std::function<void(bool is_acknowledged)> on_handed;
 };
 

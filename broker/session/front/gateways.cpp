@@ -6,6 +6,8 @@
 #include "broker/mqtt/gateway_protocol.hpp"
 #include "broker/session/context/command_topic.hpp"
 #include "broker/session/front/connection_values.hpp"
+#include "broker/text/digest.hpp"
+#include "broker/text/hex.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
@@ -51,6 +53,18 @@ bool speaks_for(const Connection& c, BytesView device) {
   return device == c.client_id || (c.gateway && c.gateway->devices.contains(device));
 }
 
+bool has_handed(const Connection& c, BytesView id) {
+  return c.gateway && c.gateway->handed &&
+         c.gateway->handed->view().topic.ends_with('/' + Bytes{id});
+}
+
+// A gateway dates any report, and a device with a known clock those on its own topics.
+bool may_date(const Connection& c, BytesView topic) {
+  return is_gateway_of(c, c.client_id) ||
+         (c.gateway && c.gateway->dates.knows_clock() && c.gateway->bridge_node.empty() &&
+          topic.find('/' + c.client_id + '/') != BytesView::npos);
+}
+
 bool is_one_level(BytesView name) {
   return name.size() <= limits::client_id_bytes && mqtt::valid_topic(name) &&
          name.find('/') == BytesView::npos;
@@ -82,7 +96,6 @@ bool Gateways::has_answer(Connection& c, BytesView topic) {
 
 ReasonCode Gateways::on_request(Connection& c, const mqtt::Publish& publish) {
   using Kind = mqtt::GatewayRequest::Kind;
-  using enum hop::CommandRequest::Scope;
   const auto request = mqtt::parse_gateway_request(publish.topic).value_or(mqtt::GatewayRequest{});
   const Bytes device{request.device};
   const auto deny = [&](ReasonCode reason, BytesView why) {
@@ -104,6 +117,27 @@ ReasonCode Gateways::on_request(Connection& c, const mqtt::Publish& publish) {
       !filter.empty() && !authorizer_.service_allows(c, Denial::Kind::subscribe, filter))
     return authorizer_.has_failed(c, Access::read, filter) ? ReasonCode::server_busy
                                                            : ReasonCode::not_authorized;
+  if (request.kind == Kind::clock) {
+    c.as_gateway().dates.compare_clocks(publish.properties, context_.now);
+    return ReasonCode::success;
+  }
+  const auto tag = mqtt::find_user_property(publish.properties, mqtt::request_property);
+  if (request.kind == Kind::get && tag && has_handed(c, publish.payload)) {
+    confirm_handed(c, *tag);
+    return ReasonCode::success;
+  }
+  return pass_to_lane(c, request, publish);
+}
+
+ReasonCode Gateways::pass_to_lane(Connection& c, const mqtt::GatewayRequest& request,
+                                  const mqtt::Publish& publish) {
+  using Kind = mqtt::GatewayRequest::Kind;
+  using enum hop::CommandRequest::Scope;
+  const Bytes device{request.device};
+  const auto deny = [&](ReasonCode reason, BytesView why) {
+    context_.report_denial(c, Denial::Kind::publish, publish.topic, why);
+    return reason;
+  };
   if (const auto usable =
           require_feature(context_.settings.cluster.format_version, Feature::gateways);
       !usable)
@@ -161,10 +195,11 @@ void Gateways::detach(Connection& c, const Bytes& device, ReasonCode reason) {
         hop::GatewayDetach{c.id, device, static_cast<std::uint8_t>(reason)});
 }
 
-void Gateways::report_detached(Connection& c, BytesView device) {
+void Gateways::report_detached(Connection& c, BytesView device, BytesView payload) {
   const Bytes topic = mqtt::gateway_topic(device, "detached");
   storage::MessageView view;
   view.topic = topic;
+  view.payload = payload;
   if (fits(c, view, context_.store_now, 0, {})) outbound_.write_unqueued(c, view, 0);
 }
 
@@ -172,9 +207,10 @@ void Gateways::on(const hop::GatewayDropped& dropped) {
   Connection* const c = context_.find_live(dropped.connection);
   if (c == nullptr || !c->gateway) return;
   const auto found = c->gateway->devices.find(dropped.device);
-  if (found == c->gateway->devices.end() || found->second != dropped.since) return;
+  const bool is_erased = dropped.since == 0;  // See LaneGateways::drop().
+  if (found == c->gateway->devices.end() || (!is_erased && found->second != dropped.since)) return;
   detach(*c, dropped.device, ReasonCode::session_taken_over);
-  report_detached(*c, dropped.device);
+  report_detached(*c, dropped.device, is_erased ? mqtt::erased_payload : BytesView{});
 }
 
 void Gateways::on(const hop::CommandCopy& copy) {
@@ -182,18 +218,42 @@ void Gateways::on(const hop::CommandCopy& copy) {
   if (c == nullptr || !speaks_for(*c, copy.device) ||
       copy.message.message->expired(context_.store_now))
     return;
-  storage::MessageView view = copy.message.message->view();
+  const storage::MessageView view = copy.message.message->view();
   if (copy.device == c->client_id && !c->is_persistent() &&
       !any_brings_command(c->subscriptions.filters, view.topic))
     return;
+  write_copy(*c, view, copy.tag);
+}
+
+// The remote broker has checked the command just before the handover. That check is good for the
+// time that the command needs on a local network.
+void Gateways::confirm_handed(Connection& c, BytesView tag) {
+  const storage::MessageRef command = c.gateway->handed;
+  storage::MessageView view = command->view();
+  const bool is_guarded =
+      mqtt::find_user_property(view.properties, mqtt::guarded_property).has_value();
+  const Duration limit = Seconds{is_guarded ? 2 : 5} + Millis{view.payload.size() / 20};
+  if (context_.now - c.gateway->handed_at > limit || command->expired(context_.store_now))
+    view.payload = {};
   Bytes properties{view.properties};
-  if (!copy.tag.empty()) mqtt::append_user_property(properties, mqtt::request_property, copy.tag);
+  mqtt::erase_user_property(properties, mqtt::request_property);
   view.properties = properties;
+  write_copy(c, view, tag);
+}
+
+void Gateways::write_copy(Connection& c, storage::MessageView view, BytesView tag) {
+  constexpr std::size_t digits = 2 * sha256_bytes;
+  Bytes properties{view.properties};
+  if (!tag.empty()) mqtt::append_user_property(properties, mqtt::request_property, tag);
+  view.properties = properties;
+  if (tag.size() >= digits && !view.payload.empty() &&
+      tag.ends_with(encode_hex(sha256(view.payload))))
+    view.payload = tag.substr(tag.size() - digits);
   // A dropped copy would never come again, unlike all of them after a reconnect.
-  if (c->output.size() > context_.settings.max_output + context_.settings.max_waiting)
-    return disconnector_.disconnect(*c, ReasonCode::quota_exceeded,
+  if (c.output.size() > context_.settings.max_output + context_.settings.max_waiting)
+    return disconnector_.disconnect(c, ReasonCode::quota_exceeded,
                                     "the client does not read its commands");
-  if (outbound_.can_take(*c, view, 0)) outbound_.write_unqueued(*c, view, 0);
+  if (outbound_.can_take(c, view, 0)) outbound_.write_unqueued(c, view, 0);
 }
 
 void Gateways::reload(Connection& c) {
@@ -231,7 +291,8 @@ void Gateways::follow_format(Connection& c) {
 }
 
 void Gateways::stamp(Connection& c, storage::MessageView& view) {
-  if (!c.is_gateway_bridge() && view.properties.find("naru-") == BytesView::npos) return;
+  const bool knows_clock = c.gateway && c.gateway->dates.knows_clock();
+  if (!knows_clock && view.properties.find("naru-") == BytesView::npos) return;
   properties_ = view.properties;
   if (may_skip_rules(c)) {
     mqtt::erase_user_property(properties_, mqtt::time_property);
@@ -241,12 +302,10 @@ void Gateways::stamp(Connection& c, storage::MessageView& view) {
   // A client that copies the properties of another message has still published a new one.
   if (!c.handshake.is_bridge && !c.peer.own_bridge)
     mqtt::erase_user_property(properties_, mqtt::via_property);
-  if (c.is_gateway_bridge()) {
-    mqtt::append_passage(properties_, c.gateway->bridge_node);
-    c.gateway->dates.add_wait(properties_, view.qos != 0, context_.now);
-  }
+  if (c.is_gateway_bridge()) mqtt::append_passage(properties_, c.gateway->bridge_node);
+  if (knows_clock) c.gateway->dates.add_wait(properties_, view.qos != 0, context_.now);
   const std::optional<std::uint64_t> age = mqtt::claimed_age(properties_);
-  if (age && *age < context_.wall && is_gateway_of(c, c.client_id)) {
+  if (age && *age < context_.wall && may_date(c, view.topic)) {
     const WallMillis date = c.as_gateway().dates.next_date(context_.wall, *age);
     mqtt::append_user_property(properties_, mqtt::time_property, std::to_string(date));
   } else if (c.gateway) {

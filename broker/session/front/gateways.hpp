@@ -56,9 +56,15 @@ class Gateways {
  private:
   // Returns the filter that acl_http_url must allow for the request, or an empty string.
   Bytes filter_to_ask(const Connection& c, const mqtt::GatewayRequest& request) const;
+  // Serves an authorized request that concerns the lane of its device.
+  mqtt::ReasonCode pass_to_lane(Connection& c, const mqtt::GatewayRequest& request,
+                                const mqtt::Publish& publish);
   mqtt::ReasonCode attach(Connection& c, const Bytes& device);
   void detach(Connection& c, const Bytes& device, mqtt::ReasonCode reason);
-  void report_detached(Connection& c, BytesView device);
+  void report_detached(Connection& c, BytesView device, BytesView payload = {});
+  // Answers a request for the command that a bridge has handed to this client.
+  void confirm_handed(Connection& c, BytesView tag);
+  void write_copy(Connection& c, storage::MessageView view, BytesView tag);
   HopBatches::Batch& to_lane_of(BytesView device) {
     return context_.to_leader(cluster::lane_of(device));
   }

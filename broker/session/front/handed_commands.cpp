@@ -14,6 +14,8 @@ void HandedCommands::write(ConnectionId connection, const storage::MessageView& 
   GatewayState& state = c.as_gateway();
   state.handed_id =
       c.is_persistent() ? beyond_queue_ids : c.outbound.window.offer(mqtt::Qos::at_least_once);
+  state.handed = storage::Message::make(view);
+  state.handed_at = context_.now;
   state.on_handed = std::move(done);
   outbound_.write_unqueued(c, view, state.handed_id);
 }
@@ -21,6 +23,7 @@ void HandedCommands::write(ConnectionId connection, const storage::MessageView& 
 void HandedCommands::on_puback(Connection& c, const mqtt::Ack& ack) {
   if (!is_busy(c) || c.gateway->handed_id != ack.packet_id) return;
   c.gateway->handed_id = 0;
+  c.gateway->handed = nullptr;
   std::exchange(c.gateway->on_handed, {})(true);
 }
 

@@ -9,9 +9,34 @@
 
 namespace naru::broker {
 
+namespace {
+
+std::optional<Millis> find_queued_at(BytesView properties) {
+  constexpr std::size_t digits_max = 13;
+  const BytesView text = mqtt::find_user_property(properties, mqtt::queued_property).value_or("");
+  Millis::rep queued_at = 0;
+  if (text.size() > digits_max ||
+      std::from_chars(text.begin(), text.end(), queued_at).ec != std::errc{})
+    return std::nullopt;
+  return Millis{queued_at};
+}
+
+}  // namespace
+
+void MessageDates::compare_clocks(BytesView properties, Instant now) {
+  const std::optional<Millis> sent_at = find_queued_at(properties);
+  if (!sent_at) return;
+  if (zero_) {
+    wait_of(*sent_at, now);
+  } else {
+    zero_ = now + -*sent_at;
+    checked_at_ = now;
+  }
+}
+
 Millis MessageDates::wait_of(Millis queued_at, Instant now) {
   constexpr int drift_divisor = 2'000;  // Two clocks differ by at most 500 ppm.
-  const Instant zero = zero_ + (now - checked_at_) / drift_divisor;
+  const Instant zero = zero_.value_or(now) + (now - checked_at_) / drift_divisor;
   const Duration wait = now - (zero + queued_at);
   if (wait >= Duration{}) return std::chrono::duration_cast<Millis>(wait);
   zero_ = zero + wait;
@@ -20,14 +45,10 @@ Millis MessageDates::wait_of(Millis queued_at, Instant now) {
 }
 
 void MessageDates::add_wait(Bytes& properties, bool is_queued, Instant now) {
-  constexpr std::size_t digits_max = 13;
-  const BytesView text = mqtt::find_user_property(properties, mqtt::queued_property).value_or("");
-  Millis::rep queued_at = 0;
-  if (text.size() > digits_max ||
-      std::from_chars(text.begin(), text.end(), queued_at).ec != std::errc{})
-    return;
+  const std::optional<Millis> queued_at = find_queued_at(properties);
+  if (!queued_at) return;
   mqtt::erase_user_property(properties, mqtt::queued_property);
-  Duration wait = wait_of(Millis{queued_at}, now);
+  Duration wait = wait_of(*queued_at, now);
   if (wait >= Millis{mqtt::live_age_ms}) mqtt::mark_not_live(properties);
   if (!mqtt::claims_age(properties)) wait = {};  // It is live, and so dated at its arrival.
   if (is_queued) {  // No step of the bridge's wall clock puts it before its predecessor.

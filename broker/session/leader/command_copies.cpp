@@ -78,8 +78,9 @@ bool CommandCopies::send(LaneState& lane, const CommandRow& row, ConnectionId co
   const storage::MessageRef message = commands.message_of(latest);
   storage::MessageView view = message->view();
   Bytes properties{view.properties};
-  if (LaneGuards::find(lane, row))
-    mqtt::append_user_property(properties, mqtt::guarded_property, "1");
+  if (const auto guard = LaneGuards::find(lane, row))
+    mqtt::append_user_property(properties, mqtt::guarded_property,
+                               guard->waits ? mqtt::waiting_guard : "1");
   view.properties = properties;
   context_.to_front(connection, hop::CommandCopy{connection, row.device, Bytes{tag},
                                                  storage::Message::make(view)});

@@ -31,7 +31,9 @@ void LaneGateways::on(const hop::GatewayAttach& attach) {
     }
     context_.notify(&DeviceEvents::on_disconnected,
                     hop::Detach{older->presence.connection, attach.device, false, taken_over, {}});
-    drop(attach.device);
+    const Presence& former = older->presence;
+    context_.to_front(former.connection,
+                      hop::GatewayDropped{former.connection, attach.device, former.connected_at});
   }
   attachments_.of(attach.device)[attach.device] = {{.client_id = attach.device,
                                                     .connection = attach.connection,
@@ -58,12 +60,12 @@ void LaneGateways::on(const hop::GatewayDetach& detach) {
   attachments_.of(detach.device).erase(detach.device);
 }
 
+// For an erasure, which the hop marks with the time 0.
 void LaneGateways::drop(BytesView device) {
   const auto ended = attachments_.of(device).extract(Bytes{device});
   if (ended.empty()) return;
   const Presence& presence = ended.mapped().presence;
-  context_.to_front(presence.connection,
-                    hop::GatewayDropped{presence.connection, ended.key(), presence.connected_at});
+  context_.to_front(presence.connection, hop::GatewayDropped{presence.connection, ended.key(), 0});
 }
 
 void LaneGateways::lose(MemberNumber node) {
