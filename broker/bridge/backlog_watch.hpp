@@ -15,7 +15,7 @@ class BacklogWatch {
   BacklogWatch() = default;
   explicit BacklogWatch(Instant connected_at) : settled_at_(connected_at + settling) {}
 
-  // Call both for each publish that has a claim of age.
+  // Call both for each publish that is not live and has waited in the queue.
   void on_sent() { ++in_flight_; }
   void on_answered(Instant now) {
     --in_flight_;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/bridge/topic_rule.hpp"
+#include "broker/mqtt/bridge_receipt.hpp"
 #include "storage/base/clock.hpp"
 
 namespace naru::broker {
@@ -58,8 +59,8 @@ struct BridgeSettings : BridgeTiming {
   std::vector<Bytes> former_remote_filters;  // Of lines that are gone; the remote may have them.
   std::uint32_t packet_size_max = 0;         // Of what goes to the remote broker; 0: its own limit.
   std::uint32_t local_packet_size_max = 2u << 20;
-  // Returns the least age in milliseconds of a message that this broker received at that time.
-  std::function<std::uint64_t(WallMillis received_at, bool is_of_earlier_run)> age_of;
+  // Returns the least age in milliseconds of the message with this receipt.
+  std::function<std::uint64_t(const mqtt::BridgeReceipt&)> age_of;
   std::vector<Bytes> devices;   // Patterns of the local client ids that it attaches.
   bool relays_commands = true;  // Cleared in a cluster, where the clients can be on other nodes.
   Bytes node;                   // Our id, as broker/mqtt/bridge_path.hpp has it.

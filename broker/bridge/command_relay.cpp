@@ -2,6 +2,7 @@
 #include "broker/bridge/command_relay.hpp"
 
 #include <algorithm>
+#include <array>
 
 #include "broker/mqtt/command_address.hpp"
 #include "broker/mqtt/encoder.hpp"
@@ -9,6 +10,9 @@
 #include "broker/mqtt/gateway_protocol.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/mqtt/user_properties.hpp"
+#include "broker/text/digest.hpp"
+#include "broker/text/hex.hpp"
+#include "broker/text/json/device_json.hpp"
 
 namespace naru::broker {
 
@@ -19,6 +23,21 @@ constexpr Millis reply_head_start{300};  // In which a reply should leave throug
 constexpr Seconds report_lifetime{300};  // Longer than a dead connection goes unnoticed.
 constexpr std::size_t reports_max = 512, early_reply_bytes_max = 8 << 10;
 constexpr std::size_t waiting_max = 10'000;  // Devices, and commands of each.
+constexpr Seconds prompt_answer{5}, prompt_guard{2}, handover_pause{2};
+constexpr std::size_t small_command_bytes = 512;
+constexpr int refusals_max = 3;
+
+// The queued copies of earlier progress come later, and would replace the result of an early one.
+BytesView without_progress(BytesView reply) {
+  static const std::array paths = {JsonPath{Bytes{"state"}}};
+  std::array<JsonSpan, 1> found;
+  Result<Bytes> repaired;
+  Bytes scratch;
+  const bool is_running = scan_device_json(reply, paths, found, repaired) &&
+                          found[0].kind == JsonSpan::Kind::text &&
+                          said(found[0], scratch) == "running";
+  return is_running ? R"({"state":"running"})" : reply;
+}
 
 }  // namespace
 
@@ -45,6 +64,12 @@ void CommandRelay::begin(Instant now) {
   query_due_ = now;
 }
 
+void CommandRelay::send_clock(Duration since_connect) {
+  if (!is_active_ || own_id_.find_first_of("/+#") != Bytes::npos) return;
+  send(mqtt::gateway_topic(own_id_, "clock"), {}, mqtt::queued_property,
+       std::to_string(since_connect / Millis{1}));
+}
+
 void CommandRelay::end() {
   is_active_ = false;
   devices_.clear();
@@ -64,8 +89,10 @@ bool CommandRelay::take(const mqtt::Publish& publish, Instant now) {
   BytesView rest = publish.topic;
   if (take_prefix(rest, "$gateway/")) {
     const Bytes device{take_until(rest, '/')};
-    if (rest == "detached") devices_.erase(device);
-    return rest == "detached";
+    if (rest != "detached") return false;
+    devices_.erase(device);
+    if (publish.payload == mqtt::erased_payload) attached_.erase(device);  // Until the next survey.
+    return true;
   }
   const auto address = parse_command_topic(prefix_, publish.topic);
   if (!address || !address->is_command()) return false;
@@ -76,63 +103,116 @@ bool CommandRelay::take(const mqtt::Publish& publish, Instant now) {
     on_answer(device, *tag, publish, now);
   } else {
     const Instant expires_at = now + Seconds{publish.expiry.value_or(0)} + Seconds{1};
-    note(device, {Bytes{address->id}, std::move(*topic), expires_at, publish.payload.size()}, now);
+    note(device, {Bytes{address->id}, std::move(*topic), expires_at, publish.payload.size()},
+         publish, now);
   }
   return true;
 }
 
-void CommandRelay::note(const Bytes& device, Command command, Instant now) {
+void CommandRelay::Command::learn(const mqtt::Publish& copy, bool is_next) {
+  if (const auto guard = mqtt::find_user_property(copy.properties, mqtt::guarded_property)) {
+    is_guarded = true;
+    may_be_overtaken = *guard == mqtt::waiting_guard;
+  }
+  if (is_next && copy.payload.size() > small_command_bytes) payload = copy.payload;
+}
+
+CommandRelay::Command* CommandRelay::Device::find(BytesView id) {
+  const auto found = std::ranges::find(commands, id, &Command::id);
+  return found == commands.end() ? nullptr : &*found;
+}
+
+CommandRelay::Command* CommandRelay::Device::find_next(bool is_behind) {
+  for (Command& each : commands) {
+    if (!is_behind || !each.is_guarded) return &each;
+    if (!each.may_be_overtaken) break;
+  }
+  return nullptr;
+}
+
+// An attach brings all pending commands in their order, with QoS 0, and before the answer to any
+// later request. A newer command can have come before them, so each such notice goes to the end.
+void CommandRelay::note(const Bytes& device, Command command, const mqtt::Publish& notice,
+                        Instant now) {
   if (devices_.size() == waiting_max && !devices_.contains(device)) return;
   std::deque<Command>& commands = devices_[device].commands;
-  if (commands.size() < waiting_max && std::ranges::count(commands, command.id, &Command::id) == 0)
-    commands.push_back(std::move(command));
+  if (const auto known = std::ranges::find(commands, command.id, &Command::id);
+      known != commands.end()) {
+    if (notice.qos != mqtt::Qos::at_most_once) return;
+    command.payload = std::move(known->payload);
+    commands.erase(known);
+  }
+  command.learn(notice, commands.empty());
+  if (commands.size() < waiting_max) commands.push_back(std::move(command));
   query_due_ = now;
 }
 
 void CommandRelay::forget(const Bytes& device, BytesView id, Instant now) {
   const auto found = devices_.find(device);
   if (found == devices_.end()) return;
-  found->second.request.clear();
+  found->second.request = {};
+  found->second.next_request_at = now;
   std::erase_if(found->second.commands, [id](const Command& each) { return each.id == id; });
   if (found->second.commands.empty()) devices_.erase(found);
   query_due_ = now;
 }
 
-// A large command gets the time that it takes at 2 KB a second.
-bool CommandRelay::is_prompt(const Device& device, Instant now) {
-  return now - device.requested_at <= Seconds{5} + Millis{device.commands.front().bytes / 2};
+void CommandRelay::request_next(const Bytes& name, Device& device, Instant now) {
+  const bool is_behind = backlog_.is_behind(now);
+  const Command* const command = device.find_next(is_behind);
+  if (command == nullptr) return;
+  Bytes tag = std::to_string(++requests_);
+  if (!command->payload.empty()) tag += ':' + encode_hex(sha256(command->payload));
+  send(mqtt::open_commands_topic(name), command->id, mqtt::request_property, tag);
+  device.request = {std::move(tag), command->id, now, is_behind, publishes_};
+  // A second request must not queue another download behind one of 250 bytes a second.
+  device.next_request_at =
+      now + prompt_answer + Millis{command->payload.empty() ? command->bytes * 4 : 0};
+}
+
+// No guard sees the reports that follow its request, so those must still be recent.
+bool CommandRelay::has_guard_missed_reports(const Request& request, Instant now) const {
+  return request.was_behind || backlog_.is_behind(now) ||
+         (publishes_ != request.publishes && now - request.sent_at > prompt_guard);
 }
 
 void CommandRelay::on_answer(const Bytes& device, BytesView tag, const mqtt::Publish& answer,
                              Instant now) {
   const auto found = devices_.find(device);
-  if (found == devices_.end() || tag.empty() || found->second.request != tag) return;
-  found->second.request.clear();
-  const Command command = found->second.commands.front();
-  if (answer.payload.empty()) return forget(device, command.id, now);
-  if (mqtt::find_user_property(answer.properties, mqtt::guarded_property)) {
-    found->second.commands.front().is_guarded = true;
-    if (found->second.was_behind || backlog_.is_behind(now)) return;
-  }
-  const auto waited = static_cast<std::uint32_t>((now - found->second.requested_at) / Seconds{1});
+  if (found == devices_.end() || tag.empty() || found->second.request.tag != tag) return;
+  const Request request = std::exchange(found->second.request, {});
+  found->second.next_request_at = now;
+  Command* const command = found->second.find(request.id);
+  if (command == nullptr || answer.payload.empty()) return forget(device, request.id, now);
+  command->learn(answer, true);
+  if (command != found->second.find_next(request.was_behind) ||
+      (command->is_guarded && has_guard_missed_reports(request, now)))
+    return;
+  const auto waited = static_cast<std::uint32_t>((now - request.sent_at) / Seconds{1});
   const std::uint32_t expiry = answer.expiry.value_or(0);
-  if (!is_prompt(found->second, now) || expiry <= waited) return;
-  BridgeMessage message{command.local_topic, {}, Bytes{answer.payload}, expiry - waited};
+  if (now - request.sent_at > prompt_answer || expiry <= waited) return;
+  const BytesView payload =
+      tag.ends_with(answer.payload) ? BytesView{command->payload} : answer.payload;
+  BridgeMessage message{command->local_topic, {}, Bytes{payload}, expiry - waited};
   mqtt::copy_properties_without(answer.properties, mqtt::hop_properties, message.properties);
   handed_.insert(device);
-  handovers_.push_back({device, command.id, std::move(message)});
+  handovers_.push_back({device, command->id, std::move(message)});
 }
 
-// A handover that has failed, as for a client's packet size, is not repeated at once.
+// A ready client that never takes a command has too small a packet size for it. The attach for the
+// device's next connection brings the command again.
 void CommandRelay::on_handed(const Bytes& device, const Bytes& id, bool is_acknowledged,
                              Instant now) {
   handed_.erase(device);
   if (is_acknowledged) {
     report({mqtt::gateway_topic(device, "delivered"), id, false, now}, now);
-    forget(device, id, now);
-  } else if (const auto found = devices_.find(device); found != devices_.end()) {
-    found->second.request = std::to_string(++requests_);
+    return forget(device, id, now);
   }
+  const auto found = devices_.find(device);
+  Command* const command = found == devices_.end() ? nullptr : found->second.find(id);
+  if (command == nullptr) return;
+  found->second.next_request_at = now + handover_pause;
+  if (attached_.contains(device) && ++command->refusals == refusals_max) forget(device, id, now);
 }
 
 // ---- local clients -----------------------------------------------------------------------------
@@ -168,14 +248,8 @@ void CommandRelay::on_survey(ClientSurvey survey, Instant now) {
   }
   attached_ = std::move(survey.clients);
   for (auto& [name, device] : devices_) {
-    const bool is_requested = !device.request.empty() && is_prompt(device, now);
-    if (is_requested || handed_.contains(name) || !survey.ready.contains(name)) continue;
-    device.was_behind = backlog_.is_behind(now);
-    if (device.was_behind && device.commands.front().is_guarded) continue;
-    device.request = std::to_string(++requests_);
-    device.requested_at = now;
-    send(mqtt::open_commands_topic(name), device.commands.front().id, mqtt::request_property,
-         device.request);
+    if (now >= device.next_request_at && !handed_.contains(name) && survey.ready.contains(name))
+      request_next(name, device, now);
   }
 }
 
@@ -191,7 +265,10 @@ void CommandRelay::on_reply(const Bytes& device, const Bytes& id, Bytes payload,
 }
 
 void CommandRelay::on_sent(BytesView remote_topic, BytesView payload) {
-  if (!remote_topic.ends_with("/reply")) return;
+  if (!remote_topic.ends_with("/reply")) {
+    ++publishes_;
+    return;
+  }
   std::erase_if(reports_, [&](const Report& each) {
     return each.topic == remote_topic && each.payload == payload;
   });
@@ -210,7 +287,11 @@ void CommandRelay::on_time(Instant now) {
   });
   for (Report& each : reports_) {
     if (each.due > now || std::exchange(each.is_sent, true)) continue;
-    send(each.topic, each.payload, each.is_reply ? mqtt::early_property : BytesView{});
+    if (each.is_reply) {
+      send(each.topic, without_progress(each.payload), mqtt::early_property);
+    } else {
+      send(each.topic, each.payload);
+    }
   }
 }
 

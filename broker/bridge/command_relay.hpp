@@ -31,6 +31,8 @@ class CommandRelay {
   void on_connack(const mqtt::Connack& connack);
   void begin(Instant now);  // Both connections are up.
   void end();
+  // Lets the remote broker date a backlog although the CONNECT was slow. Call it after begin().
+  void send_clock(Duration since_connect);
   bool is_active() const { return is_active_; }
   BacklogWatch& backlog() { return backlog_; }
 
@@ -53,13 +55,26 @@ class CommandRelay {
     Bytes id, local_topic;
     Instant expires_at;
     std::size_t bytes = 0;
-    bool is_guarded = false;  // Set by an answer. It is then requested only without a backlog.
+    // Set by a copy with a guard. The command is then requested only without a backlog.
+    bool is_guarded = false, may_be_overtaken = false;
+    Bytes payload{};  // Of a large command whose turn has come, so that it is not downloaded again.
+    int refusals = 0;  // Failed handovers to the present connection of its device.
+
+    void learn(const mqtt::Publish& copy, bool is_next);
+  };
+  struct Request {
+    Bytes tag, id;  // Empty if none is in flight.
+    Instant sent_at;
+    bool was_behind = false;      // Whether there was a backlog at that time.
+    std::uint64_t publishes = 0;  // `publishes_` at that time.
   };
   struct Device {
-    std::deque<Command> commands;  // Never empty. The request is for the first.
-    Bytes request;                 // Its tag; empty if there is none.
-    Instant requested_at;
-    bool was_behind = false;  // Whether there was a backlog at that time.
+    std::deque<Command> commands;  // Never empty. In the remote broker's order.
+    Request request;
+    Instant next_request_at;
+
+    Command* find(BytesView id);
+    Command* find_next(bool is_behind);  // Returns null if all must wait.
   };
   // A delivery or a reply. It has QoS 0, so each new connection repeats the recent ones.
   struct Report {
@@ -69,12 +84,13 @@ class CommandRelay {
     bool is_sent = false;
   };
 
-  void note(const Bytes& device, Command command, Instant now);
+  void note(const Bytes& device, Command command, const mqtt::Publish& notice, Instant now);
+  void request_next(const Bytes& name, Device& device, Instant now);
   void on_answer(const Bytes& device, BytesView tag, const mqtt::Publish& answer, Instant now);
   void forget(const Bytes& device, BytesView id, Instant now);
   void report(Report next, Instant now);
   void send(BytesView topic, BytesView payload, BytesView property = {}, BytesView value = {});
-  static bool is_prompt(const Device& device, Instant now);
+  bool has_guard_missed_reports(const Request& request, Instant now) const;
 
   const BridgeSettings& settings_;
   Bytes& output_;
@@ -88,7 +104,7 @@ class CommandRelay {
   std::vector<CommandHandover> handovers_;
   Instant query_due_ = Instant::never();
   bool is_querying_ = false;
-  std::uint64_t requests_ = 0;
+  std::uint64_t requests_ = 0, publishes_ = 0;  // Sent so far.
 };
 
 }  // namespace naru::broker

@@ -24,6 +24,10 @@ constexpr std::size_t packet_ids = 65'535;
 
 BytesView name_of(Side side) { return side == Side::local ? "this broker" : "the remote broker"; }
 
+Bytes too_large_for(Side side) {
+  return Bytes{"it is larger than "}.append(name_of(side)).append(" accepts");
+}
+
 // The broker cannot take the message now; it has to come again.
 bool is_passing(ReasonCode reason) {
   switch (reason) {
@@ -83,6 +87,7 @@ void Relay::begin_relaying(Instant now, bool has_old_filters) {
       has_old_filters && session_present(Side::local) && session_present(Side::remote);
   last_publish_before_ = last_publish_at_;
   commands_.begin(now);
+  commands_.send_clock(now - connected_at_);
   for (const Side side : {Side::local, Side::remote}) {
     Leg& it = leg(side);
     if (it.session_present) continue;
@@ -146,23 +151,50 @@ Bytes Relay::on_publish(Side from, const mqtt::Frame& frame, Instant now) {
   } else if (!mqtt::valid_topic(*topic) || topic->size() > mqtt::string_size_limit) {
     drop(from, publish, "the remapped topic is not valid");
   } else if (const auto properties = carry(from, publish, *topic); !properties) {
-    drop(from, publish,
-         Bytes{"it is larger than "}.append(name_of(other(from))).append(" accepts"));
+    drop_too_large(from, publish, *topic, frame);
   } else if (from == Side::local) {
     last_publish_at_ = now;
     commands_.on_sent(*topic, publish.payload);
     if (it.open.contains(publish.packet_id))
-      keep_until_answered(publish.packet_id, frame, mqtt::claims_age(*properties));
+      keep_until_answered(publish.packet_id, frame,
+                          mqtt::claims_age(*properties) && has_queued(publish));
   }
   return {};
 }
 
+// A report that was old when this broker got it is no sign of a backlog here.
+bool Relay::has_queued(const mqtt::Publish& publish) const {
+  constexpr std::uint64_t commit_ms = 250;
+  const auto receipt = mqtt::BridgeReceipt::find(publish.properties);
+  return receipt.received_at == 0 || receipt.is_of_earlier_run ||
+         settings_.age_of(receipt) > commit_ms;
+}
+
+// The guards of a remote Naru must not rely on the values that a report would have replaced. So it
+// gets a notice, whose rejection makes the message a dead letter.
+void Relay::drop_too_large(Side from, const mqtt::Publish& publish, const Bytes& topic,
+                           const mqtt::Frame& frame) {
+  Bytes mark;
+  mqtt::append_user_property(mark, mqtt::dropped_property, "1");
+  const mqtt::Publish notice{
+      .qos = leg(Side::remote).qos_max == Qos::at_most_once ? Qos::at_most_once : publish.qos,
+      .packet_id = publish.packet_id,
+      .properties = mark};
+  const bool is_sent =
+      from == Side::local && leg(Side::remote).is_granted && carry(from, notice, topic);
+  if (is_sent) --counters_.sent;
+  if (!is_sent || notice.qos == Qos::at_most_once)
+    return drop(from, publish, too_large_for(other(from)));
+  keep_until_answered(publish.packet_id, frame, true);
+  sent_[publish.packet_id].is_too_large = true;
+}
+
 // A rejected publish becomes a dead letter. MQTT 3 cannot reject one.
-void Relay::keep_until_answered(mqtt::PacketId id, const mqtt::Frame& frame, bool is_aged) {
+void Relay::keep_until_answered(mqtt::PacketId id, const mqtt::Frame& frame, bool is_backlog) {
   if (version(Side::remote) != Version::v5 || sent_.contains(id)) return;
-  sent_[id] = {frame.first_byte, frame.size, Bytes{frame.body}, now_, is_aged};
+  sent_[id] = {frame.first_byte, frame.size, Bytes{frame.body}, now_, is_backlog};
   pace_.on_sent(frame.size);
-  if (is_aged) commands_.backlog().on_sent();
+  if (is_backlog) commands_.backlog().on_sent();
 }
 
 Bytes Relay::park(Side from, const mqtt::Frame& frame) {
@@ -199,7 +231,7 @@ void Relay::add_timing(const mqtt::Publish& publish, bool is_granted, Bytes& pro
   mqtt::erase_user_property(properties, mqtt::BridgeReceipt::property);
   if (is_granted) mqtt::erase_user_property(properties, mqtt::queued_property);
   if (receipt.received_at == 0) return;
-  const std::uint64_t age = settings_.age_of(receipt.received_at, receipt.is_of_earlier_run);
+  const std::uint64_t age = settings_.age_of(receipt);
   if (age >= mqtt::live_age_ms || receipt.is_of_earlier_run || receipt.is_indirect)
     mqtt::mark_not_live(properties);
   if (is_granted && !receipt.is_retained_copy) {
@@ -305,7 +337,7 @@ Bytes Relay::on_ack(Side from, const mqtt::Frame& frame, Instant now) {
   }
   const auto sent = sent_.extract(from == Side::remote && type != PacketType::pubcomp ? id : 0);
   if (sent) pace_.on_acknowledged(sent.mapped().size, sent.mapped().since, now);
-  if (sent && sent.mapped().is_aged) commands_.backlog().on_answered(now);
+  if (sent && sent.mapped().is_backlog) commands_.backlog().on_answered(now);
   if (type != PacketType::pubcomp && mqtt::is_failure(ack.reason)) {
     Bytes fault = refused(from, type, ack, sent ? &sent.mapped() : nullptr);
     if (!fault.empty()) return fault;
@@ -355,7 +387,7 @@ Bytes Relay::refused(Side by, PacketType type, const mqtt::Ack& ack, const Parke
   mqtt::Publish publish;
   if (sent != nullptr &&
       mqtt::decode_publish(sent->frame(), origin.version, publish) == mqtt::DecodeError::none) {
-    drop(to, publish, why);
+    drop(to, publish, sent->is_too_large ? too_large_for(by) : why);
     return {};
   }
   ++counters_.dropped;

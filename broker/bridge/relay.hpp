@@ -85,7 +85,8 @@ class Relay {
     std::size_t size = 0;  // Of the whole packet.
     Bytes body;
     Instant since;
-    bool is_aged = false;  // Set if it was sent with a claim of age.
+    bool is_backlog = false;    // Set if BacklogWatch counts it.
+    bool is_too_large = false;  // Set if only a notice was sent in its place.
 
     mqtt::Frame frame() const { return {first_byte, body, size}; }
   };
@@ -119,7 +120,10 @@ class Relay {
   void note_parked();
   // Replaces the receipt of a local message with what the remote broker must know of its age.
   void add_timing(const mqtt::Publish& publish, bool is_granted, Bytes& properties) const;
-  void keep_until_answered(mqtt::PacketId id, const mqtt::Frame& frame, bool is_aged);
+  void keep_until_answered(mqtt::PacketId id, const mqtt::Frame& frame, bool is_backlog);
+  bool has_queued(const mqtt::Publish& publish) const;
+  void drop_too_large(Side from, const mqtt::Publish& publish, const Bytes& topic,
+                      const mqtt::Frame& frame);
   // Returns the properties that were sent, valid until the next call; empty if it is too large.
   std::optional<BytesView> carry(Side from, const mqtt::Publish& publish, const Bytes& topic);
   void drop(Side from, const mqtt::Publish& publish, BytesView why);

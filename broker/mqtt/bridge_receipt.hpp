@@ -20,12 +20,14 @@ struct BridgeReceipt {
   bool is_indirect = false;       // It is resent, delayed or a will, so older than its receipt.
   bool is_retained_copy = false;  // A new subscription has brought it, and not its publisher.
   BytesView sender{};
+  std::uint32_t incarnation = 0;  // Of that earlier run.
 
   void append_to(Bytes& properties) const {
     Bytes text{is_of_earlier_run ? 'e' : '-', is_indirect ? 'i' : '-',
                is_retained_copy ? 'c' : '-'};
-    append_user_property(properties, property,
-                         text.append(std::to_string(received_at)).append(" ").append(sender));
+    text.append(std::to_string(received_at));
+    if (is_of_earlier_run) text.append(":").append(std::to_string(incarnation));
+    append_user_property(properties, property, text.append(" ").append(sender));
   }
 
   static BridgeReceipt find(BytesView properties) {
@@ -34,7 +36,8 @@ struct BridgeReceipt {
     if (space == BytesView::npos) return {};
     BridgeReceipt receipt{0, text[0] == 'e', text[1] == 'i', text[2] == 'c',
                           text.substr(space + 1)};
-    std::from_chars(text.begin() + 3, text.end(), receipt.received_at);
+    const char* const rest = std::from_chars(text.begin() + 3, text.end(), receipt.received_at).ptr;
+    if (*rest == ':') std::from_chars(rest + 1, text.end(), receipt.incarnation);
     return receipt;
   }
 };

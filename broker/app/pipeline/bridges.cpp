@@ -195,7 +195,7 @@ std::vector<std::string> faults_of_bridge_files(const Config& config, WallMillis
 Result<void> Bridges::start(const Config& config, const NodeStore& store, const NodeClock& clock,
                             bool is_in_cluster) {
   if (config.bridges.empty() || config.cluster.witness) return {};
-  const StoreMillis downtime = certain_downtime(config, store);
+  const std::vector<RunStart> runs = record_run(config, store);
   std::random_device device;
   for (std::size_t i = 0; i < config.bridges.size(); ++i) {
     const BridgeConfig& one = config.bridges[i];
@@ -206,7 +206,7 @@ Result<void> Bridges::start(const Config& config, const NodeStore& store, const 
     if (!faults.empty()) return Error{Errc::invalid, faults.front()};
     const Rng rng{std::uint64_t{device()} << 32 | device()};
     BridgeSettings settings = settings_of(config, one, store.node.node, store.bridge_remains[i]);
-    settings.age_of = ReceiptClock{clock, store, downtime};
+    settings.age_of = ReceiptClock{clock, store, runs};
     // Another node may make the session, and has then sent the retained messages of its filters.
     if (is_in_cluster && settings.kept_filters.empty())
       settings.kept_filters = local_filters(settings);

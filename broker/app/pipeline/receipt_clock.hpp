@@ -10,30 +10,29 @@
 
 #include "broker/app/store/node_clock.hpp"
 #include "broker/app/store/node_store.hpp"
+#include "broker/mqtt/bridge_receipt.hpp"
 
 namespace naru::broker {
 
-// Returns that part. Call it once in each run: it reads and replaces the file `boot` in the data
-// directory, which names the boot and the wall time at which it began.
-StoreMillis certain_downtime(const Config& config, const NodeStore& store);
+struct RunStart {
+  std::uint32_t incarnation = 0;
+  StoreMillis store_time = 0;
+  StoreMillis downtime = 0;  // The certain part of the downtime before it.
+};
+
+// Returns the latest runs, up to this one. Call it once in each run: it reads and replaces the file
+// `boot` in the data directory, which has the boot, the wall time at which it began, and the runs.
+std::vector<RunStart> record_run(const Config& config, const NodeStore& store);
 
 class ReceiptClock {
  public:
-  ReceiptClock(const NodeClock& clock, const NodeStore& store, StoreMillis downtime)
-      : clock_(&clock),
-        store_(&store),
-        downtime_(downtime),
-        all_(store.clock),
-        earlier_(store.clock) {
-    std::erase_if(earlier_.settings,
-                  [&](const auto& each) { return each.store >= store.store_base; });
-  }
+  ReceiptClock(const NodeClock& clock, const NodeStore& store, std::vector<RunStart> runs)
+      : clock_(&clock), store_(&store), runs_(std::move(runs)), all_(store.clock) {}
 
-  std::uint64_t operator()(WallMillis received_at, bool is_of_earlier_run) {
+  std::uint64_t operator()(const mqtt::BridgeReceipt& receipt) {
     const StoreMillis now = clock_->store_now();
-    const WallMillis wall = clock_->wall();
-    if (is_of_earlier_run)
-      return downtime_ + now - latest_store_time(earlier_, received_at, store_->store_base);
+    const WallMillis wall = clock_->wall(), received_at = receipt.received_at;
+    if (receipt.is_of_earlier_run) return age_from_earlier_run(receipt, now);
     if (note_wall(all_, now, wall)) {  // The housekeeper has stored when that happened.
       if (const auto stored = storage::read_clock(*store_->kv)) all_ = *stored;
       note_wall(all_, now, wall);
@@ -43,10 +42,12 @@ class ReceiptClock {
   }
 
  private:
+  std::uint64_t age_from_earlier_run(const mqtt::BridgeReceipt& receipt, StoreMillis now) const;
+
   const NodeClock* clock_;
   const NodeStore* store_;
-  StoreMillis downtime_;
-  storage::ClockRow all_, earlier_;
+  std::vector<RunStart> runs_;
+  storage::ClockRow all_;
 };
 
 }  // namespace naru::broker

@@ -51,8 +51,9 @@ BytesView apply_alias(Connection& c, const MessageView& view, BytesView topic,
   const bool is_direct =
       view.passage == storage::Passage::live || (view.passage == storage::Passage::unknown &&
                                                  settings.cluster.member != 0 && !view.is_will());
-  const mqtt::BridgeReceipt receipt{view.stamp.received_at, is_of_earlier_run, !is_direct,
-                                    (options & copy_flag) != 0, view.sender};
+  const mqtt::BridgeReceipt receipt{
+      view.stamp.received_at,     is_of_earlier_run, !is_direct,
+      (options & copy_flag) != 0, view.sender,       view.origin.incarnation};
   Bytes properties{view.properties};
   receipt.append_to(properties);
   mqtt::encode_publish(c.output, c.version, head, topic, properties, view.payload);

@@ -309,3 +309,144 @@ def test_copies_of_one_card_are_no_loop(own_broker, start_pi, join):
     reader.subscribe("news", 1)
     join(first.start()).publish("news", b"hello", 1)
     assert reader.take().payload == b"hello"
+
+
+def test_commands_keep_their_order_over_a_reconnect(centre, pi, join):
+    send_command(centre, "car1", "on")
+    await_command(centre, "car1", "on", "sent")
+    wait_until(lambda: centre.session("car1")["queued"] == 0)
+    pi.kill9()
+    send_command(centre, "car1", "off")
+    program = take_commands(join(pi.start(), V5, "car1"))
+    assert [json.loads(program.take().payload)["id"] for _ in range(2)] == ["on", "off"]
+
+
+def test_a_guard_sees_a_report_of_a_stall_in_its_confirmation(centre, link, pi, join):
+    report(centre, "car1", speed=0)
+    program = take_commands(join(pi, V5, "car1"))
+    let_pass(1.5)  # A new connection counts as a backlog.
+    link.uplink.clear()
+    send_command(centre, "car1", "c", guard=STOPPED)
+    let_pass(0.5)
+    # The padding makes the report arrive after the guard's check.
+    program.publish("vehicles/car1/telemetry", b'{"speed": 80}' + b" " * 3000, 1)
+    let_pass(2.5)
+    link.rate = 10_000
+    link.uplink.set()
+    await_command(centre, "car1", "c", "rejected")
+
+
+@pytest.mark.parametrize("qos", [0, 1, 2])
+def test_a_report_that_is_too_large_to_send_fails_guards(centre, start_pi, join, qos):
+    lines = LINES.replace("telemetry out 1", "telemetry out 2")
+    pi = start_pi(centre.port, f"{lines}bridge_max_packet_size 1000")
+    report(centre, "car1", speed=0)
+    join(pi).publish("vehicles/car1/telemetry", b'{"speed": 80}' + b" " * 2000, qos)
+    wait_until(lambda: centre.counter("unmerged_reports") == 1)
+    wait_until(lambda: len(pi.records("dead-letter")) == min(qos, 1))
+    send_command(centre, "car1", "c", guard=STOPPED)
+    await_command(centre, "car1", "c", "rejected")
+
+
+@pytest.mark.unsanitized
+def test_two_runs_with_the_same_wall_times_keep_their_reports_apart(centre, link, pi, join):
+    link.uplink.clear()
+    clock, began_at = SteppedClock(pi), time.monotonic()
+    for speeds in (1, 2), (3, 4):
+        pi.terminate()
+        clock.set(round(began_at - time.monotonic()))
+        pi.start()
+        for speed in speeds:
+            drive(pi, join, speed)
+            let_pass(2)
+    pi.restart()
+    link.uplink.set()
+    times = {speed: at for at, speed in await_speeds(centre, 4)[0]}
+    assert all(times[speed + 1] - times[speed] > 1000 for speed in (1, 2, 3))
+
+
+def test_a_slow_connect_changes_no_time(centre, link, pi, join):
+    link.uplink.clear()
+    pi.restart()
+    for speed in 50, 0:
+        drive(pi, join, speed)
+        let_pass(2)
+    link.uplink.set()
+    [(first, _), (second, _)], _ = await_speeds(centre, 2)
+    assert second - first > 1000
+
+
+def test_a_waiting_guard_holds_up_no_other_command(centre, link, pi, join):
+    report(centre, "car1", speed=0)
+    program = take_commands(join(pi, V5, "car1"))
+    link.rate = 5000
+    send_reports(pi, range(1000), 1000, topic="vehicles/car1/telemetry")
+    let_pass(2)
+    send_command(centre, "car1", "guarded", guard={**STOPPED, "wait": True})
+    await_command(centre, "car1", "guarded", "sent")
+    send_command(centre, "car1", "plain")
+    assert program.take(30).topic.endswith("/plain")
+    link.rate = None
+    assert program.take(60).topic.endswith("/guarded")
+
+
+def test_a_flow_of_aged_reports_holds_up_no_guard(centre, pi, join):
+    report(centre, "car1", speed=0)
+    program, hub = take_commands(join(pi, V5, "car1")), join(pi)
+    age = [("user_property", ("naru-age", "1500"))]
+
+    def has_command():
+        hub.publish("vehicles/car1/telemetry", b'{"tyre": 2}', 1, False, age)
+        return let_quiet(program)
+
+    assert not has_command()
+    send_command(centre, "car1", "c", guard=STOPPED)
+    wait_until(has_command, 30)
+
+
+@DEVICES
+def test_a_large_command_is_downloaded_once_and_blocks_no_other(centre, link, pi, join, device):
+    small = take_commands(join(pi, V5, device, properties={"maximum_packet_size": 1024}))
+    let_pass(2)  # Each attach brings the pending commands.
+    send_command(centre, device, "large", payload="x" * 50_000)
+    send_command(centre, device, "next")
+    assert small.take(30).topic.endswith("/next")
+    assert link.bytes < 150_000
+    await_command(centre, device, "next", "delivered")
+    program = take_commands(join(pi, V5, device))
+    assert json.loads(program.take().payload)["payload"] == "x" * 50_000
+
+
+def test_a_device_returns_after_its_erasure(centre, pi, join):
+    program = take_commands(join(pi, V5, "car1-door"))
+    send_command(centre, "car1-door", "before")
+    program.take()
+    let_pass(1.5)
+    naru(centre, "devices", "erase", "car1-door", "--all", "--yes")
+    send_command(centre, "car1-door", "after")
+    assert program.take().topic.endswith("/after")
+
+
+def test_progress_does_not_overtake_a_backlog(centre, link, pi, join):
+    program = take_commands(join(pi, V5, "car1"))
+    send_command(centre, "car1", "c")
+    topic = f"{program.take().topic}/reply"
+    link.rate = 5000
+    send_reports(pi, range(1000), 1000, topic="vehicles/car1/telemetry")
+    program.publish(topic, b'{"state": "running", "result": 10}', 1)
+    assert await_command(centre, "car1", "c", "running").get("result") is None
+    link.rate = None
+    wait_until(lambda: centre.get("/v1/devices/car1/commands/c").get("result") == 10, 60)
+
+
+@DEVICES
+@pytest.mark.parametrize("reboots", [False, True])
+def test_a_program_that_returns_gets_only_the_current_delta(centre, pi, join, device, reboots):
+    program = join(pi, V5, device, **keep(V5))
+    program.subscribe(f"$state/{device}/delta", 1)
+    program.disconnect()
+    for heat in 30, 21:
+        centre.api("PATCH", f"/v1/devices/{device}/state", {"desired": {"heat": heat}})
+    let_pass(1)
+    program = join(pi.restart() if reboots else pi, V5, device, **keep(V5))
+    assert json.loads(program.take().payload)["delta"] == {"heat": 21}
