@@ -2,6 +2,7 @@
 
 import random
 import socket
+import time
 import warnings
 from typing import Any
 
@@ -9,6 +10,7 @@ from paho.mqtt import client as paho
 from paho.mqtt.properties import Properties
 
 CONNECT_SECONDS = 5
+SLOW_BYTES_PER_SECOND = 250
 
 
 def make_properties(packet_type: int, **values: object) -> Properties:
@@ -23,6 +25,20 @@ class Client(paho.Client):
         with warnings.catch_warnings(action="ignore"):  # Paho 2 prefers its new callbacks.
             super().__init__(client_id=client_id, protocol=paho.MQTTv5)
         self.reason_codes: dict[int, int] = {}  # Of the PUBACKs received, by packet id.
+        self._packet_bytes_max = 1 << 28
+        self._pinged_at = self._received_at = time.monotonic()
+
+    def follow_limits(self, connack: Properties) -> None:
+        self._packet_bytes_max = getattr(connack, "MaximumPacketSize", self._packet_bytes_max)
+        self._max_inflight_messages = getattr(connack, "ReceiveMaximum", 65535)
+        if seconds := getattr(connack, "ServerKeepAlive", 0):
+            self._keepalive = seconds
+
+    def fits(self, topic: str, payload: str, properties: Properties) -> bool:
+        header_bytes = 8
+        packed = properties.pack()  # type: ignore[no-untyped-call]
+        size = header_bytes + len(topic.encode()) + len(packed) + len(payload.encode())
+        return size <= self._packet_bytes_max
 
     def acknowledge(self, packet_id: int) -> None:
         super()._send_puback(packet_id)
@@ -36,6 +52,21 @@ class Client(paho.Client):
         packet = self._in_packet["packet"]
         self.reason_codes[int.from_bytes(packet[:2])] = int.from_bytes(packet[2:3])
         return super()._handle_pubackcomp(cmd)
+
+    def _sock_recv(self, bufsize: int) -> bytes:
+        received = super()._sock_recv(bufsize)
+        self._received_at = time.monotonic()
+        return received
+
+    def _check_keepalive(self) -> None:
+        """Paho would give up while a ping or its response waits behind a large message."""
+        now = time.monotonic()
+        in_flight = sum(len(each.payload) for each in self._out_messages.values())
+        if now - self._received_at > 2 * self._keepalive + in_flight / SLOW_BYTES_PER_SECOND:
+            raise ConnectionError("the broker does not respond")
+        if self.is_connected() and now - self._pinged_at >= self._keepalive:
+            self._pinged_at = now
+            self._send_simple_command(paho.PINGREQ)
 
     def _create_socket_connection(self) -> socket.socket:
         """Paho would always choose the first node that listens, even one that rejects clients."""

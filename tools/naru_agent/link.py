@@ -4,10 +4,12 @@ The agent acknowledges a command after it has run, and takes one at a time. So t
 waits at the broker, where it can still expire, be cancelled or fail its guard.
 """
 
+import abc
 import collections
 import concurrent.futures
 import functools
 import itertools
+import json
 import logging
 import random
 import time
@@ -17,10 +19,11 @@ from paho.mqtt.client import MQTTMessage
 from paho.mqtt.packettypes import PacketTypes
 
 from . import clock
+from .broker_clock import BrokerClock
 from .client import Client, make_properties
-from .commands import Commands
+from .commands import Commands, make_reply
 from .confirmation import Confirmer, is_answer
-from .readings import claimed_age_ms, dated_payload, has_backlog
+from .readings import Backlog, dated_payload
 from .settings import Settings, split_address
 from .store import Message, Store
 
@@ -33,12 +36,13 @@ TOO_LARGE_CODE = 0x83  # Implementation specific error: beyond the broker's mess
 log = logging.getLogger(__name__)
 
 
-class Sender:
+class Sender(abc.ABC):
     """Sends either the readings or the replies, so that no reply waits behind a backlog."""
 
-    def __init__(self, settings: Settings, store: Store, client: Client, of_readings: bool) -> None:
+    _of_readings = False
+
+    def __init__(self, settings: Settings, store: Store, client: Client) -> None:
         self._settings, self._store, self._client = settings, store, client
-        self._of_readings = of_readings
         self._in_flight: dict[int, Message] = {}  # By packet id.
         self._paused_until = 0.0
 
@@ -47,7 +51,7 @@ class Sender:
         codes = self._client.reason_codes
         answered = {key: self._in_flight.pop(key) for key in list(self._in_flight) if key in codes}
         if done := [each for key, each in answered.items() if self._is_done(key)]:
-            self._store.remove(done)
+            self._remove(done)
         return not self._in_flight
 
     def send_next(self) -> None:
@@ -71,15 +75,48 @@ class Sender:
             return False
         return True
 
+    def _remove(self, messages: list[Message]) -> None:
+        self._store.remove(messages)
+
+    @abc.abstractmethod
     def _publish(self, message: Message) -> int:
-        if message.command_id is not None:
-            topic = self._settings.topic("commands", message.command_id, "reply")
-            return self._client.publish(topic, message.payload, 1).mid
-        properties = None
-        if (age := claimed_age_ms(message)) is not None:
-            properties = make_properties(PacketTypes.PUBLISH, UserProperty=("naru-age", str(age)))
-        topic = self._settings.topic("telemetry")
-        return self._client.publish(topic, dated_payload(message), 1, properties=properties).mid
+        """Returns the packet id."""
+
+
+class ReplySender(Sender):
+    def _publish(self, message: Message) -> int:
+        topic = self._settings.topic("commands", str(message.command_id), "reply")
+        reply = message.payload
+        if not self._client.fits(topic, reply, make_properties(PacketTypes.PUBLISH)):
+            reply = make_reply(json.loads(reply)["state"], {"truncated": True})
+        return self._client.publish(topic, reply, 1).mid
+
+
+class ReadingSender(Sender):
+    _of_readings = True
+
+    def __init__(self, settings: Settings, store: Store, client: Client) -> None:
+        super().__init__(settings, store, client)
+        self.backlog, self._clock = Backlog(store), BrokerClock(client, settings.device)
+
+    def send_next(self) -> None:
+        if self._clock.advance():
+            super().send_next()
+
+    def _remove(self, messages: list[Message]) -> None:
+        if not self.backlog.is_live(messages[0]):
+            self.backlog.late_ack_ms = clock.uptime_ms()
+        super()._remove(messages)
+
+    def _publish(self, message: Message) -> int:
+        topic, payload = self._settings.topic("telemetry"), dated_payload(message)
+        age = self._clock.state_age(self.backlog.taken_ms(message), self.backlog.is_live(message))
+        properties = make_properties(PacketTypes.PUBLISH, UserProperty=age)
+        if not self._client.fits(topic, payload, properties):
+            # The broker rejects this notice as too large, and its guards distrust the older values.
+            payload = ""
+            properties = make_properties(PacketTypes.PUBLISH, UserProperty=("naru-dropped", "1"))
+        return self._client.publish(topic, payload, 1, properties=properties).mid
 
 
 class Connection:
@@ -91,8 +128,9 @@ class Connection:
     def __init__(self, settings: Settings, store: Store, commands: Commands) -> None:
         self._settings, self._commands = settings, commands
         self._client = client = Client(settings.device)
-        self._confirmer = Confirmer(client, settings.device, functools.partial(has_backlog, store))
-        self._senders = [Sender(settings, store, client, kind) for kind in (False, True)]
+        readings = ReadingSender(settings, store, client)
+        self._confirmer = Confirmer(client, settings.device, readings.backlog)
+        self._senders = [ReplySender(settings, store, client), readings]
         self._unacknowledged: collections.deque[tuple[int, concurrent.futures.Future[None]]]
         self._unacknowledged = collections.deque()
         client.on_connect, client.on_subscribe = self._on_connect, self._on_subscribe
@@ -133,9 +171,10 @@ class Connection:
         elif idle == self._senders:
             self._confirmer.send_request()
 
-    def _on_connect(self, _client: Any, _user: Any, _flags: Any, reason: Any, *_: Any) -> None:
+    def _on_connect(self, _client: Any, _user: Any, _flags: Any, reason: Any, limits: Any) -> None:
         if reason.value >= FIRST_FAILURE_CODE:
             raise ConnectionError(f"the broker rejects the connection: {reason}")
+        self._client.follow_limits(limits)
         self._client.subscribe(self._settings.topic("commands", "+"), 1)
 
     def _on_subscribe(self, _client: Any, _user: Any, _id: Any, reasons: Any, *_: Any) -> None:

@@ -5,6 +5,7 @@ once it is on disk, or with `error: REASON`.
 """
 
 import contextlib
+import functools
 import json
 import os
 import socket
@@ -34,18 +35,36 @@ def age_ms(reading: Message) -> int | None:
     return now - reading.time_ms if now and reading.time_ms else None
 
 
-def claimed_age_ms(reading: Message) -> int | None:
-    """Returns None for a live reading. One of an earlier boot is at least as old as this boot."""
-    age = age_ms(reading)
-    if age is None or age < 0:
-        return clock.uptime_ms()
-    return age if age >= LIVE_MS else None
+class Backlog:
+    """The ages of the readings that the broker lacks. Belongs to one connection."""
 
+    def __init__(self, store: Store) -> None:
+        self._store = store
+        self.late_ack_ms: int | None = None  # The uptime at the last PUBACK of an old reading.
 
-def has_backlog(store: Store, until_ms: int) -> bool:
-    """Returns True if a reading is left that was taken up to that uptime."""
-    oldest = store.oldest(True, 1)
-    return any(one.boot_id != clock.BOOT_ID or one.uptime_ms <= until_ms for one in oldest)
+    @functools.cached_property
+    def _boot_starts_ms(self) -> dict[str, int]:
+        """Each boot has ended before the next one began."""
+        starts, start, now = {}, 0, clock.trusted_time_ms()
+        for boot_id, length_ms, booted_at in self._store.earlier_boots():
+            start -= length_ms
+            if now and booted_at:
+                start = min(start, booted_at - now + clock.uptime_ms())
+            starts[boot_id] = start
+        return starts
+
+    def taken_ms(self, reading: Message) -> int:
+        """Returns the latest possible uptime of a reading, which is negative before this boot."""
+        is_earlier = reading.boot_id != clock.BOOT_ID
+        return reading.uptime_ms + (self._boot_starts_ms[reading.boot_id] if is_earlier else 0)
+
+    def is_live(self, reading: Message) -> bool:
+        return reading.boot_id == clock.BOOT_ID and clock.uptime_ms() - reading.uptime_ms < LIVE_MS
+
+    def has_reading(self, until_ms: int) -> bool:
+        """Returns True if a reading is left that was taken up to that uptime."""
+        oldest = self._store.oldest(True, 1)
+        return any(one.boot_id != clock.BOOT_ID or one.uptime_ms <= until_ms for one in oldest)
 
 
 def dated_payload(reading: Message) -> str:

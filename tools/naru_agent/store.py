@@ -70,6 +70,15 @@ class Store:
         with self._lock:
             return [Message(*row) for row in self._db.execute(query, (are_readings, count))]
 
+    def earlier_boots(self) -> list[tuple[str, int, int | None]]:
+        """Returns the id, last uptime and Unix time of each boot with messages, newest first."""
+        query = (
+            "SELECT boot_id, max(uptime_ms), min(time_ms - uptime_ms) FROM outbox"
+            " WHERE boot_id != ? GROUP BY boot_id ORDER BY max(number) DESC"
+        )
+        with self._lock:
+            return self._db.execute(query, (clock.BOOT_ID,)).fetchall()
+
     def remove(self, messages: list[Message]) -> None:
         with self._lock, self._db:
             for each in messages:

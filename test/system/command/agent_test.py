@@ -7,20 +7,23 @@ import pathlib
 import random
 import signal
 import socket
+import sqlite3
 import subprocess
+import time
 
 import pytest
 from certificates import Authority, openssl
 from cluster_actions import naru
 from command_devices import report
 from mobile_link import MobileLink
-from narud_server import DEFAULT_SECTIONS, STATE_RULE, let_pass, wait_until
+from narud_server import DEFAULT_SECTIONS, STATE_RULE, Server, let_pass, wait_until
 from raw_mqtt import V5, Kind
 from stepped_clock import SteppedClock
 from stored_reports import stored_numbers
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 FINAL = ("succeeded", "failed", "rejected")
+STOPPED = {"condition": "speed = 0", "max_age_s": 600}
 PROGRAMS = {
     "note": 'read -r line; echo "$line" >> runs; sleep 0.02; echo "$line"',
     "hang": "echo hang >> runs; exec sleep 5",
@@ -180,7 +183,8 @@ def test_a_lost_store_repeats_no_run_and_blocks_no_command(own_broker, agent):
 def test_only_a_synchronized_clock_expires_and_dates(own_broker, agent, has_ntp, state):
     SteppedClock(agent).set(86_400, has_ntp)
     agent.start(own_broker.port)
-    assert outcome(own_broker, send(own_broker, "note"))[0] == state
+    # Its output stays open, so the agent needs no time.sleep(), which fails under libfaketime.
+    assert outcome(own_broker, send(own_broker, "pulse"))[0] == state
     assert agent.send('{"n": 1}').returncode == 0
     [record] = wait_until(lambda: own_broker.records("telemetry"), 30)
     assert ("measured_at" in json.loads(record["payload"])) == has_ntp
@@ -322,3 +326,88 @@ def test_kills_repeat_no_command_and_lose_no_reading(own_broker, agent, kills):
     assert len(agent.runs()) == len(set(agent.runs()))
     assert {str(n) for n, state in enumerate(states) if state == "succeeded"} <= set(agent.runs())
     wait_until(lambda: set(stored_numbers(own_broker)) == set(range(len(paths))), 60)
+
+
+@pytest.fixture
+def centre(start_broker):
+    return start_broker("", DEFAULT_SECTIONS + STATE_RULE)
+
+
+@pytest.fixture
+def pi(centre, servers):
+    lines = "remote_clientid car\ntopic vehicles/car/commands/+ in 1\ntopic vehicles/car/# out 1"
+    servers.append(made := Server("", f"connection up\naddress 127.0.0.1:{centre.port}\n{lines}"))
+    return made.start()
+
+
+def test_a_command_that_is_cancelled_in_the_hop_after_a_pi_does_not_run(centre, pi, agent):
+    with contextlib.closing(MobileLink(pi.port)) as link:
+        agent.start(link.port)
+        outcome(centre, send(centre, "note", 1))
+        link.downlink.clear()
+        late = send(centre, "note", 2)
+        let_pass(2)
+        centre.api("DELETE", late)
+        let_pass(6)
+        link.downlink.set()
+        outcome(centre, send(centre, "note", 3))
+    assert agent.runs() == ["1", "3"]
+
+
+def test_a_guard_sees_a_reading_of_a_stall_in_its_confirmation(centre, agent):
+    report(centre, "car", speed=0)
+    with contextlib.closing(MobileLink(centre.port)) as link:
+        agent.start(link.port)
+        outcome(centre, send(centre, "note", 1))
+        let_pass(0.5)
+        link.uplink.clear()
+        path = send(centre, "note", 2, guard=STOPPED)
+        let_pass(0.5)
+        agent.take('{"speed": 80}')
+        let_pass(2.5)
+        link.uplink.set()
+        assert (outcome(centre, path)[0], agent.runs()) == ("rejected", ["1"])
+
+
+def test_a_reading_that_has_stalled_in_the_link_satisfies_no_guard(centre, agent):
+    with contextlib.closing(MobileLink(centre.port)) as link:
+        agent.start(link.port)
+        outcome(centre, send(centre, "note"))
+        link.uplink.clear()
+        agent.take('{"speed": 0}')
+        let_pass(3)
+        link.uplink.set()
+        wait_until(lambda: centre.records("telemetry"), 30)
+        assert outcome(centre, send(centre, "note", guard=STOPPED))[0] == "rejected"
+
+
+def test_an_undated_reading_of_an_earlier_boot_replaces_no_newer_one(start_broker, agent):
+    broker = start_broker("", f"{DEFAULT_SECTIONS}{STATE_RULE}\ntime measured_at")
+    agent.start(1)
+    agent.take('{"n": 1}')
+    agent.take(json.dumps({"n": 2, "measured_at": time.time_ns() // 1_000_000}))
+    agent.close()
+    with contextlib.closing(sqlite3.connect(agent.directory / "db")) as db, db:
+        db.execute("UPDATE outbox SET boot_id = 'earlier', time_ms = NULL WHERE number = 1")
+    agent.start(broker.port)
+    wait_until(lambda: stored_numbers(broker) == [1, 2], 30)
+    assert broker.get("/v1/devices/car/state")["reported"]["n"] == 2
+
+
+def test_a_message_beyond_the_packet_size_blocks_nothing_but_guards(start_broker, agent):
+    broker = start_broker("max_packet_size 2000", DEFAULT_SECTIONS + STATE_RULE)
+    report(broker, "car", speed=0)
+    agent.start(broker.port)
+    agent.take(json.dumps({"speed": 80, "text": "x" * 3000}))
+    wait_until(lambda: "too large" in agent.log(), 30)
+    assert outcome(broker, send(broker, "flood")) == ("failed", {"truncated": True})
+    assert outcome(broker, send(broker, "note", guard=STOPPED))[0] == "rejected"
+
+
+def test_a_reading_can_take_longer_than_the_keep_alive(start_broker, agent):
+    broker = start_broker("max_keepalive 2")
+    with contextlib.closing(MobileLink(broker.port, 10_000)) as link:
+        agent.start(link.port)
+        agent.take(json.dumps({"n": 1, "text": "x" * 60_000}))
+        agent.take('{"n": 2}')
+        wait_until(lambda: 2 in stored_numbers(broker), 60)
