@@ -93,7 +93,37 @@ awaitable<std::optional<std::size_t>> decide_here(Control* control, bool release
   co_return *count;
 }
 
+// A command from the future proves that the clock cannot tell which commands have expired. All
+// nodes are asked before any decides, because a node that accepts its clock vouches for it to the
+// others.
+awaitable<bool> is_clock_before_commands(Control* control) {
+  constexpr WallMillis tolerance = 2'000;
+  auto listing = ask_all<Json>(control, held_on_shard);
+  std::vector<Json> parts = co_await std::move(listing);
+  auto asking = ask_others(control, "/v1/held-commands", "GET");
+  const OtherNodes others = co_await std::move(asking);
+  for (const OtherNodes::Told& each : others.told)
+    parts.push_back(parse_json(each.body).value_or(Json::object()));
+  const WallMillis latest = control->wall() + tolerance;
+  for (const Json& part : parts) {
+    for (const Json& command : part.value("commands", Json::array())) {
+      if (command.at("created_at").get<WallMillis>() > latest) co_return true;
+    }
+  }
+  co_return false;
+}
+
 Answer decide_everywhere(Call call, bool releases) {
+  if (releases && !is_local(call.request)) {
+    auto checking = is_clock_before_commands(call.control);
+    const bool is_wrong = co_await std::move(checking);
+    if (is_wrong) {
+      co_return refuse(
+          409,
+          "the broker's clock shows a time before a held command was created, so expired commands "
+          "would be delivered; set the clock, or cancel the commands");
+    }
+  }
   auto deciding = decide_here(call.control, releases);
   const std::optional<std::size_t> own = co_await std::move(deciding);
   if (is_local(call.request)) co_return own ? reply(Json{{"count", *own}}) : not_committed();

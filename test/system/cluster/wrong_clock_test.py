@@ -48,6 +48,7 @@ def test_commands_wait_after_a_start_with_a_clock_that_went_back(pi, join, decis
     pi.kill9()
     pi.set_clock(-24 * HOUR)
     pi.start().restart()  # The doubt outlives a restart.
+    assert pi.api("POST", "/v1/held-commands/release")[0] == 409
     assert held(pi) == {"short": "clock", "long": "clock"}
     assert "clock" in await_problem(pi, "2 commands are held")
     assert "naru held" in pi.get("/v1/devices/car/commands/long")["queued_reason"]
