@@ -68,6 +68,8 @@ def site(start_broker, join, closed_target):
         writer.publish("log/a", "{}", 1, retain=True)
     change(broker, "DELETE", "rules/spare")
     report(broker, "car1", status="rented")
+    change(broker, "PATCH", "devices/car1/state", {"desired": {"locked": True}})
+    change(broker, "PATCH", "devices/car1/tags", {"tags": {"plate": "A"}})
     wait_until(lambda: listed(broker, "sinks", "out")["lag"] == 2, 30, "the sink's backlog")
     return broker
 
@@ -85,6 +87,10 @@ LOSSES = [
      lambda site: site.api("GET", "/v1/sinks/out")[0]),
     ("clients forget sleeper", "2 queued messages", "has ended, with 2 queued",
      lambda site: site.api("GET", "/v1/clients/sleeper")[0]),
+    ("devices tags car1 --replace", "would be removed: plate=A", "removed: plate=A",
+     lambda site: site.get("/v1/devices/car1/tags")),
+    ("devices state car1 --desired null", "the desired state of 'car1'", "was deleted",
+     lambda site: site.get("/v1/devices/car1/state")["desired"]),
     ("devices state car1 --delete", "state of 'car1'", "was deleted",
      lambda site: site.api("GET", "/v1/devices/car1/state")),
 ]
@@ -106,7 +112,7 @@ def test_a_terminal_is_asked_first(site):
         status, screen = on_terminal(site, "y\n", *line.split())
         assert status == 0 and outcome in screen, screen
         assert observe(site) != before, line
-    for line in "held --cancel", "nodes --forget 2":
+    for line in "held --cancel", "held --release", "user delete ann", "nodes --forget 2":
         status, screen = on_terminal(site, "n\n", *line.split())
         assert status == 1 and QUESTION in screen and "nothing was done" in screen, screen
 

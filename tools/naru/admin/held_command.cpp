@@ -35,14 +35,17 @@ void print_held(const Json& held) {
 
 Outcome run_held(ControlClient& broker, bool json, const HeldOptions& options) {
   const std::string path = "/v1/held-commands";
-  if (options.cancels && options.confirmation.is_needed()) {
+  const bool decides = options.releases || options.cancels;
+  if (decides && options.confirmation.is_needed()) {
     const auto listed = broker.get(path);
     if (!listed) return listed.error();
     const auto meant = options.confirmation.require(
-        count_text(find_member(*listed, "count"), "held command") + " would be cancelled");
+        count_text(find_member(*listed, "count"), "held command") +
+        (options.cancels
+             ? " would be cancelled"
+             : " would be released; expiry goes by the broker's clock, so check that first"));
     if (!meant) return meant.error();
   }
-  const bool decides = options.releases || options.cancels;
   const auto held = decides
                         ? broker.call({.method = "POST",
                                        .path = path + (options.releases ? "/release" : "/cancel"),

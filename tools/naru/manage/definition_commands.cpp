@@ -29,7 +29,7 @@ struct DefinitionOptions {
   std::map<std::string, std::vector<std::string>> fields{};
   bool scram = false;
   std::vector<std::string> assignments{};  // KEY=VALUE, for the options of a sink.
-  // Set for the kinds of definition whose change can give up records.
+  // Set for the kinds of definition whose change can give up data.
   std::optional<RecordLoss> (*find_loss)(ControlClient&, const std::string& name,
                                          const Json& body) = nullptr;
   Confirmation confirmation{};
@@ -122,6 +122,14 @@ Outcome set_user(ControlClient& broker, bool json, const DefinitionOptions& opti
                                   : broker::hash_password(*password, salt);
   return send_definition(broker, json, options,
                          Json{{"password_hash", broker::format_password_hash(hash)}});
+}
+
+std::optional<RecordLoss> loss_of_user_change(ControlClient& /*broker*/, const std::string& name,
+                                              const Json& body) {
+  if (!body.is_null()) return std::nullopt;
+  const std::string user = "the user " + in_quotes(name);
+  return RecordLoss{user + " would lose its password and its connections",
+                    user + " has lost its password and its connections"};
 }
 
 Outcome delete_definition(ControlClient& broker, bool json, const DefinitionOptions& options) {
@@ -230,6 +238,7 @@ void add_user_command(CLI::App& app, Invocation& invocation) {
                 "Permit SCRAM-SHA-256 as well as the plain password");
   users.add("list", "List the users that were defined through the API", "user list",
             list_definitions);
+  users.options->find_loss = loss_of_user_change;
   users.add("delete", "Delete a user and disconnect its clients", "user delete car-0001",
             delete_definition);
 }

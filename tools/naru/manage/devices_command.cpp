@@ -90,6 +90,7 @@ Outcome run_state(ControlClient& broker, bool json, const DevicesOptions& option
       .method = options.deletes ? "DELETE" : "GET",
       .path = "/v1/devices/" + percent_encode(options.device) + "/state"};
   Json update;
+  std::string deleted = options.deletes ? "reported and desired" : "";
   for (const auto& [name, text] :
        {std::pair{"desired", options.desired}, {"reported", options.reported}}) {
     if (text.empty()) continue;
@@ -97,6 +98,7 @@ Outcome run_state(ControlClient& broker, bool json, const DevicesOptions& option
     if (!section)
       return Error{Errc::invalid,
                    std::string{"--"} + name + R"( must be JSON, such as '{"locked":true}')"};
+    if (section->is_null()) deleted.append(deleted.empty() ? "" : " and ").append(name);
     update[name] = std::move(*section);
   }
   if (options.version) update["version"] = *options.version;
@@ -105,14 +107,14 @@ Outcome run_state(ControlClient& broker, bool json, const DevicesOptions& option
     request.method = "PATCH";
     request.body = json_text(update);
   }
-  const std::string whole = "the reported and desired state of " + in_quotes(options.device);
-  if (options.deletes) {
+  const std::string whole = "the " + deleted + " state of " + in_quotes(options.device);
+  if (!deleted.empty()) {
     if (const auto meant = options.confirmation.require(whole + " would be deleted"); !meant)
       return meant.error();
   }
   auto state = broker.call(request);
   if (!state) return fail_for_device(broker, options, state.error());
-  if (options.deletes) print_error(whole + " was deleted");
+  if (!deleted.empty()) print_error(whole + " was deleted");
   if (!json) state->erase("metadata");
   print_object(*state, json);
   return ExitCode::done;

@@ -6,6 +6,7 @@
 #include "broker/fleet/device/tag_change.hpp"
 #include "broker/text/csv_table.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
+#include "tools/naru/cli/confirmation.hpp"
 #include "tools/naru/cli/file_argument.hpp"
 #include "tools/naru/cli/known_names.hpp"
 
@@ -18,6 +19,7 @@ struct TagsOptions {
   std::string device, file;
   std::vector<std::string> tags;
   bool replaces = false, is_dry_run = false;
+  Confirmation confirmation;
 };
 
 Outcome run_tags(ControlClient& broker, bool json, const TagsOptions& options) {
@@ -36,6 +38,10 @@ Outcome run_tags(ControlClient& broker, bool json, const TagsOptions& options) {
     }
     request.method = options.replaces ? "PUT" : "PATCH";
     request.body = json_text(Json{{"tags", *tags}});
+  }
+  if (!dropped.empty()) {
+    const auto meant = options.confirmation.require("these tags would be removed:" + dropped);
+    if (!meant) return meant.error();
   }
   const auto answer = broker.call(request);
   if (!answer) return answer.error();
@@ -96,6 +102,7 @@ void add_tags_commands(CLI::App& devices, Invocation& invocation) {
   tags.add_option("tags", options->tags, "Set these tags; an empty value removes one")
       ->type_name("KEY=VALUE");
   tags.add_flag("--replace", options->replaces, "Remove all other tags");
+  options->confirmation.add_flag(tags);
 
   CLI::App& sheet = add_api_command(
       devices, invocation,
