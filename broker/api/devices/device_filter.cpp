@@ -6,6 +6,7 @@
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/fleet/device/tag_change.hpp"
 #include "broker/text/ascii_case.hpp"
+#include "broker/text/saved_text.hpp"
 
 namespace naru::broker {
 namespace {
@@ -29,16 +30,10 @@ bool differs_by_slip(BytesView first, BytesView second) {
                                                first[0] == second[1] && first[1] == second[0]);
 }
 
-// Plates are written with and without spaces and hyphens. Also lowers ASCII and Latin-1 letters.
+// Plates are written with and without spaces and hyphens.
 Bytes search_form(BytesView text) {
-  Bytes form;
-  for (const char each : text) {
-    const auto byte = static_cast<unsigned char>(each);
-    const bool is_upper_latin =
-        form.ends_with('\xc3') && byte >= 0x80 && byte < 0x9f && byte != 0x97;
-    if (each != ' ' && each != '-')
-      form += is_upper_latin ? static_cast<char>(byte + 0x20) : lower_letter(each);
-  }
+  Bytes form = fold_case(text);
+  std::erase_if(form, [](char each) { return each == ' ' || each == '-'; });
   return form;
 }
 

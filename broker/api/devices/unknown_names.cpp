@@ -21,14 +21,16 @@ using Op = Expression::Op;
 // What a condition expects some device to have.
 class Expected {
  public:
+  // `a != 1` and `a not in (1, 2)` both exclude the devices that have `a = 1`.
   struct Excluded {
-    std::size_t name = 0;  // Its place.
+    Expression test;
     Bytes text;
+    std::set<std::size_t> names;  // The places of those that it reads.
   };
 
   explicit Expected(const Bytes& condition_text) {
     const Expression condition = parse_state_expression(condition_text, fields_).value();
-    add_excluded(condition.root(), false);
+    add_excluded(condition_text, condition.root(), false);
   }
 
   std::size_t names() const { return fields_.paths().size() + fields_.tags().size(); }
@@ -44,26 +46,36 @@ class Expected {
   }
 
   // Adds the places of what one device has. Either row may be null.
-  void add_known(const Bytes* state_row, const Bytes* tags_row,
+  void add_known(BytesView device, const Bytes* state_row, const Bytes* tags_row,
                  std::set<std::size_t>& places) const {
     const std::size_t paths = fields_.paths().size();
     const DeviceTags tags = decode_tags(fields_.tags().empty() ? nullptr : tags_row);
     for (std::size_t i = 0; i < fields_.tags().size(); ++i) {
-      if (const Bytes* const value = tags.find(fields_.tags()[i]))
-        add_value(paths + i, Value::of(BytesView{*value}), places);
+      if (tags.find(fields_.tags()[i]) != nullptr) places.insert(paths + i);
     }
     const Result<DeviceState> state = decode_state(paths == 0 ? nullptr : state_row);
     if (!state) return;
+    Texts texts;
+    std::vector<JsonSpan> values(paths);
     for (std::size_t i = 0; i < paths; ++i) {
-      Texts texts;
-      const JsonSpan value = read_state_field(state->reported.leaves(), fields_.paths()[i], texts);
-      if (value.kind != JsonSpan::Kind::missing) add_value(i, value_of(value, texts), places);
+      values[i] = read_state_field(state->reported.leaves(), fields_.paths()[i], texts);
+      if (values[i].kind != JsonSpan::Kind::missing) places.insert(i);
+    }
+    for (std::size_t i = 0; i < excluded_.size(); ++i) {
+      if (places.contains(names() + i)) continue;
+      DeviceScope scope{device, {.tags_row = tags_row}, std::nullopt};
+      if (scope.test(excluded_[i].test, values).value_or(false)) places.insert(names() + i);
     }
   }
 
  private:
   static bool is_text(const Node& node) {
     return node.op == Op::constant && node.value.kind == Value::Kind::text;
+  }
+
+  // A comparison with null or '' only asks whether there is a value.
+  static bool is_blank(const Node& node) {
+    return is_text(node) ? node.text.empty() : node.op == Op::constant && node.value.is_null();
   }
 
   std::optional<std::size_t> name_of(const Node& node) const {
@@ -75,25 +87,41 @@ class Expected {
   }
 
   // NOLINTNEXTLINE(misc-no-recursion): bounded by expression_nodes_max.
-  void add_excluded(const Node& node, bool is_negated) {
+  void add_names(const Node& node, std::set<std::size_t>& places) const {
+    if (const auto name = name_of(node)) places.insert(*name);
+    for (const Node& operand : node.operands) add_names(operand, places);
+  }
+
+  // NOLINTNEXTLINE(misc-no-recursion): bounded by expression_nodes_max.
+  void add_excluded(BytesView source, const Node& node, bool is_negated) {
     for (const Node& operand : node.operands)
-      add_excluded(operand, is_negated != (node.op == Op::no));
-    if (is_negated ? node.op != Op::equal && node.op != Op::in : node.op != Op::unequal) return;
-    const auto name = name_of(is_text(node.operands[0]) ? node.operands.back() : node.operands[0]);
-    for (const Node& operand : node.operands) {
-      if (name && is_text(operand) && !operand.text.empty())
-        excluded_.push_back({*name, operand.text});
-    }
+      add_excluded(source, operand, is_negated != (node.op == Op::no));
+    const bool is_match = node.op == Op::equal || node.op == Op::in || node.op == Op::like;
+    const bool excludes = is_negated ? is_match : node.op == Op::unequal;
+    if (!excludes || node.reads_zone) return;
+    for (const Node& right : std::span{node.operands}.subspan(1))
+      add_test(source, node.operands.front(), node.op == Op::like ? Op::like : Op::equal, right);
   }
 
-  void add_value(std::size_t name, const Value& value, std::set<std::size_t>& places) const {
-    places.insert(name);
-    for (std::size_t i = 0; i < excluded_.size(); ++i) {
-      if (excluded_[i].name == name && is_equal(value, Value::of(BytesView{excluded_[i].text})))
-        places.insert(names() + i);
-    }
+  void add_test(BytesView source, const Node& left, Op op, const Node& right) {
+    if (is_blank(left) || is_blank(right)) return;
+    Bytes text{source.substr(left.begin, left.end - left.begin)};
+    text.append(op == Op::like ? " like " : " = ")
+        .append(source.substr(right.begin, right.end - right.begin));
+    test_bytes_ += text.size();
+    if (test_bytes_ > test_bytes_max) return;
+    Node test;
+    test.op = op;
+    test.operands = {left, right};
+    std::set<std::size_t> places;
+    add_names(test, places);
+    excluded_.push_back({Expression{source, std::move(test)}, std::move(text), std::move(places)});
   }
 
+  // Bounds the work for each device, because each element of a list repeats the left side.
+  static constexpr std::size_t test_bytes_max = 8'192;
+
+  std::size_t test_bytes_ = 0;
   FieldList fields_;
   std::vector<Excluded> excluded_;
 };
@@ -113,10 +141,11 @@ std::vector<Bytes> describe_unknown(const Expected& expected, const std::set<std
                                " was not checked, because a node is unreachable or not upgraded");
   }
   for (std::size_t i = 0; i < expected.excluded().size() && is_complete; ++i) {
-    const auto& [name, text] = expected.excluded()[i];
-    if (!known.contains(name) || known.contains(expected.names() + i)) continue;
-    faults.push_back(nobody + "the text " + list_cells({text}) + " in " + expected.describe(name) +
-                     "; it excludes no device, so check its spelling, case and quotes");
+    const Expected::Excluded& excluded = expected.excluded()[i];
+    if (!std::ranges::includes(known, excluded.names) || known.contains(expected.names() + i))
+      continue;
+    faults.push_back(nobody + excluded.text +
+                     "; it excludes no device, so check its spelling, case, quotes and type");
   }
   return faults;
 }
@@ -131,7 +160,7 @@ LaneVisitor name_finder(Bytes pattern, const Bytes& condition_text) {
     for (const auto& [id, device] : table.devices()) {
       if (places.size() == expected.places()) break;
       if (!matches_device(pattern, id)) continue;
-      expected.add_known(table.find({DeviceRowKind::state, id}),
+      expected.add_known(id, table.find({DeviceRowKind::state, id}),
                          table.find({DeviceRowKind::tags, id}), places);
     }
     for (const std::size_t place : places) answer["names"].push_back(place);

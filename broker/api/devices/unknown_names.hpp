@@ -2,10 +2,10 @@
 //
 // Finds the fields and tags that a condition names and no device has. Such a name is null on every
 // device, so a misspelt `stauts != 'rented'` selects the whole fleet. So does `status != 'Rented'`,
-// and therefore it also finds the strings that a condition excludes and no device has.
+// and therefore it also finds the values that a condition excludes and no device has.
 //
 // Each is identified by its place: the condition's paths come first, then its tags, then those
-// strings. The search asks one lane after another, and ends as soon as each was seen on some
+// values. The search asks one lane after another, and ends as soon as each was seen on some
 // device.
 #pragma once
 

@@ -39,6 +39,32 @@ Warnings zone_warnings(const Control& control, const Bytes& name) {
   return zone != nullptr && !zone->notice().empty() ? Warnings{zone->notice()} : Warnings{};
 }
 
+Warnings acl_warnings(const Control& control, const Bytes& name, BytesView json) {
+  const auto entry = parse_acl_definition(name, json);
+  if (!entry) return {};
+  const auto has = [&](BytesView part) { return entry->topic.find(part) != Bytes::npos; };
+  Warnings warnings;
+  if (has("*"))
+    warnings.emplace_back(
+        "topic: * is not a wildcard; MQTT has + for one level, and # for the rest");
+  if (entry->topic.starts_with("$share/"))
+    warnings.emplace_back("topic: no message has such a topic; omit $share and the group");
+  if (!entry->user.empty() && (has("%u") || has("%c")))
+    warnings.emplace_back(
+        "topic: %u and %c are not expanded in an entry with a user; write the name");
+  if (entry->access != "deny") return warnings;
+  if (entry->user.empty()) {
+    warnings.emplace_back(
+        "a deny without a user does not override what a user's own entries or the ACL file's topic "
+        "lines grant; add a deny for each such user");
+  } else if (!control.has_user(entry->user)) {
+    warnings.push_back(
+        "user: no user '" + entry->user +
+        "' has a password; check its spelling and case, unless it authenticates in another way");
+  }
+  return warnings;
+}
+
 // An alert or a trip.
 struct Watcher {
   Warnings doubts;
@@ -62,6 +88,7 @@ Watcher read_watcher(BytesView kind, const Bytes& name, BytesView json, bool has
 awaitable<Warnings> warn_of_definition(Control* control, Bytes kind, Bytes name, Bytes json) {
   if (json.empty()) co_return Warnings{};
   if (kind == storage::rule_kind) co_return rule_warnings(name, json);
+  if (kind == storage::acl_kind) co_return acl_warnings(*control, name, json);
   if (kind == storage::zone_kind) co_return zone_warnings(*control, name);
   if (kind != storage::alert_kind && kind != storage::trip_kind) co_return Warnings{};
   Question<bool> question = has_state_source;

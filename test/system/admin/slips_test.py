@@ -7,10 +7,10 @@ import subprocess
 import pytest
 
 from cluster_actions import await_format
-from command_devices import report
-from http_api import run_naru
+from command_devices import await_command, report, send_command, take_commands
+from http_api import ApiClient, create_token, run_naru, with_api
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, naru_binary, narud_binary, wait_until
-from raw_mqtt import V5
+from raw_mqtt import V5, keep
 
 RULE = {"from": "vehicles/+/telemetry", "to": "$state", "key": "${topic[1]}"}
 SLIPS = [
@@ -98,7 +98,7 @@ def site(start_broker):
         ("cmd send car-0001 lock --timeout 1s", "ignored without --wait"),
         ("nodes --force", "ignored"),
         ("alert set far --when lta>60", "when: no device has the field 'lta'"),
-        ("cmd send car-0001 lock --guard tag('plate')!='67ha3421'", "has the text '67ha3421'"),
+        ("cmd send car-0001 lock --guard tag('plate')!='67ha3421'", "tag('plate') = '67ha3421'"),
         ("devices list --tag plaet=67HA3421", "--tag: no device has the tag 'plaet'"),
         ("devices list --signals lat,lno", "no listed device has 'lno'"),
         ("devices history car-0001 --signals lat,lno", "no sample in this range of time has 'lno'"),
@@ -138,6 +138,53 @@ def test_the_api_names_the_fields_of_a_definition_that_no_device_has(site):
     ]
 
 
+def test_a_session_alone_is_no_device_that_could_have_a_name(start_broker, join):
+    node = start_broker("max_devices 0")
+    join(node, V5, "backend", **keep(V5)).disconnect()
+    assert "warnings" not in node.get("/v1/devices?check_names=true&where=sped>0")
+
+
+def test_a_guard_that_cannot_be_checked_gets_a_warning(start_broker):
+    node = start_broker(with_api())
+    remote = "--url", ApiClient(node).url, "--token", create_token(node, "commander", devices="c*")
+    done = run_naru(node, *remote, "cmd", "send", "car", "stop", "--guard", "status != 'Rented'")
+    assert done.returncode == 0
+    assert "guard: its names and values were not checked" in done.stderr
+
+
+def test_cancelling_a_command_that_was_sent_gets_a_warning(site, join):
+    send_command(site, "van-0002", "early", guard={"condition": "lat > 1"})
+    assert "lat > 1" in run_naru(site, "cmd", "show", "van-0002", "early").stdout
+    assert run_naru(site, "cmd", "cancel", "van-0002", "early").stderr == ""
+    car = take_commands(join(site, V5, "car-0001"))
+    send_command(site, "car-0001", "late")
+    car.take()
+    await_command(site, "car-0001", "late", "delivered")
+    assert "already sent" in run_naru(site, "cmd", "cancel", "car-0001", "late").stderr
+
+
+def test_a_deny_that_may_deny_nothing_gets_a_warning(start_broker, tmp_path):
+    (tmp_path / "empty").touch(0o600)
+    node = start_broker(f"password_file {tmp_path}/empty\nacl_file {tmp_path}/empty")
+    assert node.api("PUT", "/v1/users/ann", {"password": "secret"})[0] == 201
+    deny = "acl", "set", "no", "--access", "deny"
+    assert run_naru(node, *deny, "--user", "ann", "--topic", "a/+").stderr == ""
+    for words, warning in [
+        ("--topic a/#", "a user's own entries"),
+        ("--user ann --topic a/%u", "not expanded"),
+        ("--user ann --topic a/*", "not a wildcard"),
+        ("--user ann --topic $share/g/a", "omit $share"),
+        ("--user Ann --topic a/#", "no user 'Ann'"),
+    ]:
+        assert warning in run_naru(node, *deny, *words.split()).stderr
+
+
+def test_a_token_is_listed_with_its_range_of_time(site):
+    limits = "--devices", "car", "--commands", "lock, unlock", "--from", "2020-03-15T12:00:00Z"
+    assert run_naru(site, "token", "create", "renter", "--role", "commander", *limits).stderr == ""
+    assert "2020-03-1" in run_naru(site, "token", "list").stdout
+
+
 def test_an_id_in_another_case_is_suggested_alone(site):
     for number in range(10):
         report(site, f"car-00{number}2", speed=0)
@@ -171,6 +218,8 @@ def test_a_device_is_found_by_a_part_of_a_tag(site):
     assert [each["id"] for each in listed] == ["van-0002"]
     assert run_naru(site, "devices", "tags", "van-0002", "old=M\u00dc-X 1").returncode == 0
     assert len(site.get("/v1/devices?find=m%C3%BC%20x1")["devices"]) == 1
+    assert run_naru(site, "devices", "tags", "van-0002", "renter=\u015eahin").returncode == 0
+    assert len(site.get("/v1/devices?find=%C5%9Fahin")["devices"]) == 1
     for query in "find=ha-3421", "find=VAN", "tag=plate=67HA3421", "where=tag('plate')>'1'":
         assert [each["id"] for each in site.get(f"/v1/positions?{query}")["positions"]] == [
             "van-0002"

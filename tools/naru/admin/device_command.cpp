@@ -222,6 +222,14 @@ Outcome run_list(const Invocation& invocation, const CommandOptions& options) {
                        invocation.json);
 }
 
+bool was_sent(const Json& command) {
+  const Json states = find_member(command, "states");
+  return std::ranges::any_of(states, [](const Json& each) {
+    const std::string state = text_of(each, "state");
+    return state != "queued" && !is_end(state);
+  });
+}
+
 // Shows or, with DELETE, cancels a command.
 Outcome run_one(ControlClient& broker, bool json, const CommandOptions& options,
                 const char* method) {
@@ -235,6 +243,7 @@ Outcome run_one(ControlClient& broker, bool json, const CommandOptions& options,
   for (const char* path : {"id", "device", "name", "payload", "group", "state"}) {
     table.add({path, member_cell(*command, path)});
   }
+  if (command->contains("guard")) table.add({"guard", member_cell(*command, "guard")});
   if (command->contains("queued_reason"))
     table.add({"reason", member_cell(*command, "queued_reason")});
   if (command->contains("sender")) table.add({"sender", member_cell(*command, "sender")});
@@ -244,6 +253,8 @@ Outcome run_one(ControlClient& broker, bool json, const CommandOptions& options,
   }
   table.add({"result", member_cell(*command, "result")});
   print_answer(*command, json, table.text(output_shape(json)));
+  if (std::string_view{method} == "DELETE" && was_sent(*command))
+    print_error("the command was already sent, so the device may still carry it out");
   return ExitCode::done;
 }
 
@@ -259,6 +270,8 @@ Outcome run_cancel(const Invocation& invocation, const CommandOptions& options) 
   const auto answer = cancel_by_sender(*broker, options.by);
   if (!answer) return answer.error();
   print_answer(*answer, invocation.json, cancelled_text(*answer));
+  if (find_member(*answer, "commands") != Json(0))
+    print_error("a device may still carry out a command that was already sent");
   return find_member(*answer, "left") == Json(0) ? ExitCode::done : ExitCode::not_done;
 }
 

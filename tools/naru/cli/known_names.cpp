@@ -32,6 +32,11 @@ bool warn_of_unknown_names(ControlClient& broker, const std::string& subject,
   if (condition.empty()) return false;
   const auto checked =
       broker.get("/v1/devices?check_names=true&limit=1&where=" + percent_encode(condition));
+  // The caller's own request reports an invalid condition.
+  if (!checked && checked.error().code != Errc::invalid) {
+    print_error(subject + ": its names and values were not checked: " + checked.error().text);
+    return true;
+  }
   const Json warnings = checked ? find_member(*checked, "warnings") : Json{};
   for (const Json& each : warnings) {
     const std::string text = cell(each);

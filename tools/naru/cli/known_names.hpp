@@ -1,7 +1,7 @@
 // tools/naru/cli/known_names.hpp
 //
 // Asks the broker whether a name on the command line means anything, and warns on stderr if not.
-// The command still runs. A broker that cannot answer, or may not, causes no warning.
+// The command still runs. A failed request causes a warning only for a condition.
 //
 // Edge. Lives on the one thread of naru.
 #pragma once
@@ -15,7 +15,7 @@ void warn_if_unknown_device(ControlClient& broker, const std::string& device);
 // `collection` is "alerts" or "trips".
 void warn_if_undefined(ControlClient& broker, const std::string& collection,
                        const std::string& name);
-// Warns of the fields, tags and excluded strings of a condition that no device has. Returns true if
+// Warns of the fields, tags and excluded values of a condition that no device has. Returns true if
 // it has warned. `subject` starts each warning. A fleet without devices causes none.
 bool warn_of_unknown_names(ControlClient& broker, const std::string& subject,
                            const std::string& condition);

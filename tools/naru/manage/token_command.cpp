@@ -48,7 +48,7 @@ Outcome create_token(ControlClient& broker, bool json, const TokenOptions& optio
   if (!token) return token.error();
   if (options.devices.find_first_of(", ") != std::string::npos)
     print_error("--devices is one pattern, and its commas and spaces are a part of the ids");
-  if (options.commands.find(' ') != std::string::npos)
+  if (json_text(split_token_names(options.commands)).find(' ') != std::string::npos)
     print_error("--commands separates names by commas, and its spaces are a part of the names");
   if (json) {
     print_json(*token);
@@ -71,7 +71,9 @@ Outcome list_tokens(ControlClient& broker, bool json) {
                       {"DEVICES", "devices"},
                       {"CREATED", "created_at"},
                       {"EXPIRES", "expires_at"},
-                      {"COMMANDS", "commands"}},
+                      {"COMMANDS", "commands"},
+                      {"FROM", "from", time_cell},
+                      {"TO", "to", time_cell}},
                      json);
 }
 
