@@ -20,6 +20,15 @@ function ignoreRepeatedClick(event: MouseEvent): void {
   event.stopPropagation();
 }
 
+// So is a key that is held down.
+function ignoreRepeatedEnter(event: KeyboardEvent): void {
+  if (event.key !== "Enter" || !event.repeat) return;
+  if (event.target instanceof Element && event.target.closest("textarea, [data-repeats]")) return;
+  event.preventDefault();
+  event.stopPropagation();
+}
+
+document.addEventListener("keydown", ignoreRepeatedEnter, true);
 document.addEventListener("click", ignoreRepeatedClick, true);
 const root = document.getElementById("app");
 if (root) render(<App />, root);

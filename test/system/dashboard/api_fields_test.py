@@ -183,7 +183,13 @@ def test_a_campaign_gets_its_further_options(site, open_tab):
     tomorrow = page.evaluate("new Date(Date.now() + 864e5).toISOString().slice(0, 16)")
     for name, value in ("start_at", tomorrow), ("failed_percent", "20"), ("min_results", "3"):
         page.locator(f"[name={name}]").fill(value)
+    page.locator("[name=tags]").fill("depot=north\ndepot=south")
     tab.button("Review and start").click()
+    expect(page.get_by_role("alert")).to_contain_text("given twice")
+    page.locator("[name=tags]").fill("")
+    tab.button("Review and start").click()
+    warnings = page.get_by_role("dialog").get_by_role("status")
+    expect(warnings).to_have_text(["No device is known for 1 id: 'car2'."])
     tab.confirm("Start campaign")
     expect(page.locator("main")).to_contain_text("20 % failed, after 3 results")
     campaign = site.get("/v1/campaigns/night")

@@ -2,9 +2,10 @@
 import pytest
 from playwright.sync_api import expect
 
-from command_devices import report, send_command
+from command_devices import report, send_command, take_commands
 from dashboard_browser import SECTIONS
 from http_api import with_api
+from raw_mqtt import V5
 
 PARKED = {"condition": "speed = 0", "max_age_s": 600, "wait": True, "for_s": 120}
 
@@ -19,6 +20,7 @@ def send(site, tab):
     with tab.page.expect_response(lambda each: each.request.method == "POST") as sent:
         tab.button("Send").click()
     assert sent.value.status == 201, sent.value.text()
+    expect(tab.button("Send")).to_be_enabled()
     return site.get(f"/v1/devices/car1/commands/{sent.value.json()['id']}")
 
 
@@ -55,6 +57,46 @@ def test_a_suggestion_keeps_its_guard_and_no_other_payload(site, open_tab):
     assert terms_of(send(site, tab)) == ("open", 1, slow, "doors", 3600)
     tab.fill(Command="close")
     assert terms_of(send(site, tab)) == ("close", None, slow, None, 60)
+
+    tab.fill(Command="immobilise ")
+    assert terms_of(send(site, tab)) == ("immobilise", None, PARKED, "engine", 7200)
+    tab.fill(Command="ope", Payload="2", Guard="speed < 1")
+    tab.fill(Command="open")
+    assert terms_of(send(site, tab)) == ("open", 2, {**slow, "condition": "speed < 1"}, "doors", 60)
+
+
+def test_a_command_is_sent_once_and_only_on_purpose(site, open_tab, join):
+    def lose_response(route):
+        if route.request.method != "POST":
+            return route.continue_()
+        route.fetch()
+        return route.abort()
+
+    take_commands(join(site, V5, "car1"))
+    report(site, "car1", status="rented")
+    tab = open_tab(site).log_in("commander", devices="car*")
+    page = tab.go("fleet/car1")
+    tab.fill(Command="stop", Guard="status != 'Rented'")
+    page.get_by_label("Expires after").select_option("1 hour")
+    page.get_by_label("Guard").focus()
+    for _ in range(3):  # The key repeats.
+        page.keyboard.down("Enter")
+        expect(page.get_by_role("dialog")).to_contain_text("were not checked")
+    page.keyboard.up("Enter")
+    assert site.get("/v1/devices/car1/commands")["commands"] == []
+
+    page.route("**/car1/commands", lose_response)
+    tab.confirm("Send anyway")
+    expect(tab.card("Commands").get_by_role("alert")).to_contain_text("does not respond")
+    page.unroute("**/car1/commands")
+    tab.go("fleet")
+    tab.go("fleet/car1")
+    tab.button("Send").click()
+    with page.expect_response(lambda each: each.request.method == "POST"):
+        tab.confirm("Send anyway")
+    assert len(site.get("/v1/devices/car1/commands")["commands"]) == 1
+    tab.button("Cancel").click()
+    expect(tab.card("Commands")).to_contain_text("may still carry it out")
 
 
 def test_a_campaign_warns_and_reaches_the_confirmed_devices(site, open_tab):

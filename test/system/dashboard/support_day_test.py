@@ -17,6 +17,11 @@ DEFINITIONS = (
     "trip drive\nbegin speed > 0\ntags plate\n"
 )
 AXE = ROOT / "build/dashboard/node_modules/axe-core/axe.min.js"
+# Notes whether the first row's button is disabled at the moment when car-03 arrives there.
+WATCH_FIRST_ROW = """(rows) => new MutationObserver(() => {
+    if (rows.firstChild.textContent.includes("theftcar-03"))
+        rows.dataset.disabled ??= rows.firstChild.querySelector("button").disabled;
+}).observe(rows, {childList: true})"""
 
 
 @pytest.fixture
@@ -55,7 +60,8 @@ def test_a_car_is_found_and_named_by_its_plate(site, open_tab):
     expect(page.get_by_role("searchbox")).to_have_value("ha34")
     tab.go("alerts")
     expect(tab.card("Open alerts")).to_contain_text("67HA3421")
-    tab.go("fleet?where=lat>50.555")
+    tab.go("fleet?where=lat>50.555&tags=PLATE")
+    expect(tab.card("Devices").get_by_title("67HA3421")).to_be_visible()
     expect(page.get_by_role("application")).to_have_attribute("aria-label", "Map of 4 devices")
 
 
@@ -70,6 +76,21 @@ def test_the_newest_alert_comes_first_and_is_counted(site, open_tab):
     expect(page.get_by_role("navigation")).to_contain_text("60")
     tab.button("Acknowledged").click()
     expect(tab.card("Open alerts").locator(".badge")).to_have_text(["theft"])
+
+    tab.go("alerts")
+    expect(first.get_by_role("button")).to_be_enabled()
+    rows = tab.card("Open alerts").locator("tbody")
+    rows.evaluate(WATCH_FIRST_ROW)
+    report(site, "car-03", tamper=True)
+    expect(rows).to_have_attribute("data-disabled", "true")
+    tab.button("Next").click()
+    report(site, "car-57", tamper=False)
+    for number in range(60):
+        report(site, f"car-{number:02}", km=0)
+    tab.button("First page").click()
+    expect(first).to_contain_text("theft")
+    tab.go("alerts?alert=service")
+    expect(tab.card("Open alerts")).to_contain_text("No open alert matches.")
 
 
 def test_a_page_says_why_a_car_does_not_work(site, open_tab, join):
@@ -87,8 +108,12 @@ def test_a_page_says_why_a_car_does_not_work(site, open_tab, join):
     expect(page.get_by_role("status").filter(has_text="was refused")).to_contain_text(MARKUP)
     reason = site.get("/v1/devices/car-57/commands/stop")["queued_reason"]
     expect(tab.card("Commands")).to_contain_text(reason[1:])
-    tab.fill(Desired_values='{"locked": true}')
+    tab.fill(Desired_values="null")
     tab.button("Set desired").click()
+    expect(tab.card("State")).to_contain_text("Name each value to remove")
+    tab.fill(Desired_values='{"door.locked": true}')
+    tab.button("Set desired").click()
+    expect(tab.card("State")).to_contain_text('"door.locked"')
     expect(tab.card("State")).to_contain_text("pending")
     tab.screenshot("troubled-car")
     tab.button("End trip").click()
@@ -161,6 +186,15 @@ def test_an_edit_keeps_what_a_colleague_has_changed_meanwhile(site, open_tab):
     page.wait_for_url("**/alerts")
     assert {"match": "car-1*", "clear": "km < 10"}.items() <= site.get("/v1/alerts/far").items()
 
+    assert site.api("PUT", "/v1/acl/shop", {"access": "readwrite", "topic": "#"})[0] == 201
+    tab.go("access")
+    tab.button("Edit").click()
+    tab.fill(User="ann")
+    narrow = {"access": "read", "topic": "a"}
+    assert site.api("PUT", "/v1/acl/shop", narrow)[0] == 200
+    tab.confirm("Save")
+    assert site.get("/v1/acl/shop") == {"name": "shop", "user": "ann", **narrow}
+
 
 def test_a_double_click_sends_once_and_an_old_open_command_is_shown(site, open_tab):
     send_command(site, "car-01", "oldest", expires_s=3600)
@@ -187,7 +221,15 @@ def test_an_admin_grants_access_and_reads_the_audit(site, open_tab, join):
     tab = open_tab(site).log_in()
     page = tab.go("access")
     tab.button("New token").click()
+    for name, slip in ("expires_s", "30d"), ("from", "03012030"):
+        tab.fill(Name="slip")
+        page.locator(f"[name={name}]").press_sequentially(slip)
+        tab.button("Save").click()
+        expect(page.locator(f"[name={name}]:invalid")).to_be_focused()
+        tab.confirm("Back")
+        tab.button("New token").click()
     tab.fill(Name="desk", Only_the_devices="car-5* ")
+    page.get_by_label("Role").select_option("commander")
     page.keyboard.press("Enter")
     desk = ApiClient(site, page.locator("pre").inner_text())
     assert desk.get("/v1/identity").expect()["devices"] == "car-5*"
@@ -197,9 +239,12 @@ def test_an_admin_grants_access_and_reads_the_audit(site, open_tab, join):
     tab.confirm("Save")
     join(site, username="ann", password="secret")
     tab.screenshot("access")
+    desk.post("/v1/devices/car-50/commands", {"name": "unlock", "expires_s": 3600}).expect(201)
     page.get_by_role("row", name="desk").get_by_role("button", name="Revoke").click()
     tab.confirm("Revoke")
     desk.get("/v1/identity").expect(401)
+    [left] = site.get("/v1/commands?sender=token:desk")["commands"]
+    expect(page.locator(".note code")).to_contain_text(f"--token-id {left['token_id']}")
 
     page.get_by_role("link", name="Audit").click()
     caller = ApiClient(site, tab.token).get("/v1/identity").expect()["caller"]
@@ -216,11 +261,16 @@ def test_held_commands_are_released(site, open_tab, join):
     car = take_commands(join(site, V5, "car-01"))
     car.close()
     send_command(site, "car-01", "late", expires_s=3600)
-    SteppedClock(site).set(-86_400)
+    for number in range(50):
+        send_command(site, "car-02", f"other-{number}", expires_s=3600)
+    clock = SteppedClock(site)
+    clock.set(-86_400)
     site.crash_and_restart()
     tab = open_tab(site).log_in("operator")
     tab.go("commands")
     expect(tab.card("Held commands")).to_contain_text("car-01")
+    expect(tab.card("Held commands")).to_contain_text("the first 50 of 51")
+    clock.set(0)
     tab.button("Release all").click()
     tab.confirm("Release all")
     wait_until(lambda: site.get("/v1/held-commands")["count"] == 0, what="the release")

@@ -34,3 +34,8 @@ export function withOptions(
     entries.filter(([key]) => isOption(key) && changes[key]?.trim() !== ""),
   );
 }
+
+/** Applies the edits to the definition as it is now, so that a colleague's changes stay. */
+export async function editDefinition(url: string, edits: Record<string, string>): Promise<void> {
+  await call("PUT", url, withOptions(await get<JsonObject>(url), edits));
+}

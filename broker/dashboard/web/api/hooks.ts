@@ -168,11 +168,11 @@ export function useDraft<T extends Record<string, string>>(initial: T): Fields<T
 }
 
 /** Follows `text` once it has stopped changing. */
-export function useSettled(text: string): string {
+export function useSettled(text: string, ms = 200): string {
   const [settled, setSettled] = useState(text);
   useEffect(() => {
-    const timer = setTimeout(() => setSettled(text), 200);
+    const timer = setTimeout(() => setSettled(text), ms);
     return () => clearTimeout(timer);
-  }, [text]);
+  }, [text, ms]);
   return settled;
 }

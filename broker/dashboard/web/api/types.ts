@@ -145,7 +145,9 @@ export interface Campaign {
 export interface DryRun extends Campaign {
   warnings?: string[];
   preview?: string[];
-  /** Absent if a node of an earlier release has answered. */
+  /** Null if the ids could not be checked. */
+  unknown_devices?: string[] | null;
+  /** Absent for a list of ids, or if a node of an earlier release has answered. */
   selection?: string;
 }
 

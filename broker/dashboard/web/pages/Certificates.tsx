@@ -80,7 +80,9 @@ export function Certificates(): VNode {
         Run <code>naru ca init</code> and set <code>device_ca</code>.
       </Empty>
     ) : (
-      <Empty title={within ? "No certificate expires in this time" : "No certificates yet"} />
+      pager.empty(
+        <Empty title={within ? "No certificate expires in this time" : "No certificates yet"} />,
+      )
     );
   return (
     <>

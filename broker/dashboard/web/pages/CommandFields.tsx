@@ -1,11 +1,10 @@
 // The fields of a command, and their display, for one device and for a campaign.
 import type { VNode } from "preact";
-import { useRef } from "preact/hooks";
 import { commandJson } from "../api/commands";
-import { useDraft } from "../api/hooks";
 import type { Command, Guard } from "../api/types";
+import { useRemembered } from "../drafts";
 import { exactDuration } from "../ui/format";
-import { Field } from "../ui/forms";
+import { Field, WHOLE_NUMBER } from "../ui/forms";
 
 const EXPIRIES = ["60", "600", "3600", "86400"];
 const NO_GUARD = { condition: "", max_age_s: "", for_s: "", wait: "" };
@@ -16,8 +15,8 @@ export interface CommandDraft {
   values: Values;
   /** Changes the name. The other fields follow as useCommandDraft describes. */
   rename: (name: string) => void;
-  /** Ties the payload and the group to a name that is complete; by default the present one. */
-  settle: (name?: string) => void;
+  /** Call when the broker has stored the command. */
+  markSent: () => void;
   edit: (change: Partial<Values>) => void;
   /** Returns the request's JSON. Throws if the payload is not JSON. */
   json: (id?: string) => string;
@@ -43,41 +42,48 @@ function guardOf({ condition, max_age_s, for_s, wait }: Values): Guard | undefin
   };
 }
 
+interface DraftState {
+  values: Values;
+  /** What the user has entered and not yet sent. The fields of a guard count as one. */
+  typed: Partial<Values>;
+  typedGuard?: typeof NO_GUARD;
+  /** The last guard that the user has typed, sent or not. */
+  lastGuard?: typeof NO_GUARD;
+}
+
 /**
- * A payload, a group and an expiry belong to one name, and are dropped when the name changes. A new
- * name takes the guard and group of its model. A guard that the user has typed stays otherwise.
+ * A new name keeps all input that was not sent yet, and otherwise takes the guard and group of its
+ * model. Of a command that was sent only a typed guard stays, for a name whose model has none.
  */
 export function useCommandDraft(expires_s: string, models?: Map<string, Command>): CommandDraft {
-  const blank = { payload: "", group: "", expires_s, ...NO_GUARD };
-  const { values, set } = useDraft<Values>({ name: "", ...blank });
-  // `owner` is empty while the first name is being typed, so the fields can be filled in any order.
-  const typed = useRef<{ owner: string; values: Partial<Values> }>({
-    owner: values.name,
-    values: { ...values },
-  });
-  const settle = (name = values.name) => void (typed.current.owner = name);
-  const edit = (change: Partial<Values>) => {
-    const { condition, max_age_s, for_s, wait } = { ...values, ...change };
-    const isOfGuard = Object.keys(change).some((key) => key in NO_GUARD);
-    Object.assign(typed.current.values, isOfGuard ? { condition, max_age_s, for_s, wait } : change);
-    settle();
-    set(change);
-  };
-  const rename = (name: string) => {
-    const own = typed.current.values;
-    if (typed.current.owner !== "" && typed.current.owner !== name) {
-      Object.assign(own, { payload: "", group: "", expires_s });
-    }
-    set({ ...blank, ...own, ...suggestedValues(models?.get(name)), name });
-  };
+  const blank = { name: "", payload: "", group: "", expires_s, ...NO_GUARD };
+  const [state, update] = useRemembered<DraftState>("command", { values: blank, typed: {} });
+  const { values } = state;
+  const edit = (change: Partial<Values>) =>
+    update((old) => {
+      const next = { ...old, values: { ...old.values, ...change } };
+      const isOfGuard = Object.keys(change).some((key) => key in NO_GUARD);
+      if (!isOfGuard) return { ...next, typed: { ...old.typed, ...change } };
+      const { condition, max_age_s, for_s, wait } = next.values;
+      const guard = condition.trim() ? { condition, max_age_s, for_s, wait } : undefined;
+      return { ...next, typedGuard: guard, lastGuard: guard };
+    });
+  const rename = (name: string) =>
+    update((old) => {
+      const kept =
+        name.trim() === old.values.name.trim() ? old.values : { ...blank, ...old.lastGuard };
+      const usual = { ...kept, ...suggestedValues(models?.get(name.trim())) };
+      return { ...old, values: { ...usual, ...old.typed, ...old.typedGuard, name } };
+    });
+  const markSent = () =>
+    update((old) => (old === state ? { values, typed: {}, lastGuard: old.lastGuard } : old));
   const json = (id?: string) => {
-    settle();
     const { name, group, payload } = values;
     const expires_s = Number(values.expires_s);
     const fields = { id, name: name.trim(), expires_s, group: group.trim() || undefined };
     return commandJson({ ...fields, guard: guardOf(values) }, payload);
   };
-  return { values, rename, settle, edit, json };
+  return { values, rename, markSent, edit, json };
 }
 
 export function CommandFields({ draft }: { draft: CommandDraft }): VNode {
@@ -98,7 +104,6 @@ export function CommandFields({ draft }: { draft: CommandDraft }): VNode {
             name="name"
             value={values.name}
             onInput={(event) => draft.rename(event.currentTarget.value)}
-            onBlur={() => values.name && draft.settle()}
           />
         </Field>
         <Field label="Payload">
@@ -126,8 +131,7 @@ export function CommandFields({ draft }: { draft: CommandDraft }): VNode {
         <div class="inline-fields">
           <Field label="Maximum age (s)">
             <input
-              type="number"
-              min={1}
+              {...WHOLE_NUMBER}
               required={waits}
               placeholder="any age"
               {...bind("max_age_s")}
@@ -141,8 +145,7 @@ export function CommandFields({ draft }: { draft: CommandDraft }): VNode {
           </Field>
           <Field label="Must have held for (s)">
             <input
-              type="number"
-              min={1}
+              {...WHOLE_NUMBER}
               disabled={!waits}
               placeholder={waits ? "an instant" : "needs Wait"}
               {...bind("for_s")}

@@ -8,8 +8,8 @@ import { may } from "../api/session";
 import type { Campaign, DryRun } from "../api/types";
 import { useSaved } from "../drafts";
 import { href } from "../router";
-import { count, number, sentence, zoneAt } from "../ui/format";
-import { ConfirmDialog, Field, Form } from "../ui/forms";
+import { count, number, sentence, shorten, zoneAt } from "../ui/format";
+import { ConfirmDialog, Field, Form, WHOLE_NUMBER } from "../ui/forms";
 import {
   Card,
   Count,
@@ -33,21 +33,33 @@ interface Review {
   start: () => Promise<Campaign>;
 }
 
+function warningsOf({ warnings = [], unknown_devices: unknown = [] }: DryRun): string[] {
+  if (!unknown)
+    return [
+      ...warnings,
+      "The ids were not checked, because a node is unreachable or not upgraded.",
+    ];
+  if (unknown.length === 0) return warnings;
+  const ids = shorten(unknown.map((id) => `'${id}'`).join(", "));
+  return [...warnings, `No device is known for ${count(unknown.length, "id")}: ${ids}`];
+}
+
 function ReviewDialog({ dryRun, start, onClose }: Review & { onClose: () => void }) {
-  const { devices, preview = [], warnings } = dryRun;
+  const { devices, preview = [] } = dryRun;
+  const warnings = warningsOf(dryRun);
   const others = devices - preview.length;
   const saved = useSaved();
   return (
     <ConfirmDialog
       title={`Send to ${count(devices, "device")}?`}
       verb="Start campaign"
-      isDestructive={warnings !== undefined}
+      isDestructive={warnings.length > 0}
       work={() => start().then(({ id }) => saved("commands", id))}
       onClose={onClose}
     >
       <div class="stack">
         <Warnings texts={warnings} />
-        {!dryRun.selection && (
+        {dryRun.match && !dryRun.selection && (
           <Note tone="warn">
             A node is not upgraded, so the devices are selected again at the start.
           </Note>
@@ -84,6 +96,11 @@ function parseTags(lines: string): Record<string, string> {
       if (!key) throw new Error("Write each tag as KEY=VALUE on its own line.");
       return [key.trim(), value.trim()];
     });
+  if (new Set(pairs.map(([key]) => key.toLowerCase())).size < pairs.length) {
+    throw new Error(
+      "A tag is given twice. For one of several values, write tag('KEY') in ('a', 'b') under Only where.",
+    );
+  }
   return Object.fromEntries(pairs);
 }
 
@@ -147,19 +164,13 @@ function NewCampaign() {
             <input class="mono" placeholder="speed = 0" {...bind("where")} />
           </Field>
           <Field label="Devices per second">
-            <input type="number" min={1} placeholder="no limit" {...bind("rate")} />
+            <input {...WHOLE_NUMBER} placeholder="no limit" {...bind("rate")} />
           </Field>
           <Field
             label="Abort at % failed"
             hint={`Applies after ${Number(values.min_results) || 10} results.`}
           >
-            <input
-              type="number"
-              min={1}
-              max={100}
-              placeholder="never"
-              {...bind("failed_percent")}
-            />
+            <input {...WHOLE_NUMBER} placeholder="never" {...bind("failed_percent")} />
           </Field>
         </div>
         <details open={Boolean(values.devices || values.tags || values.start_at || values.id)}>
@@ -175,7 +186,7 @@ function NewCampaign() {
               <input type="datetime-local" {...bind("start_at")} />
             </Field>
             <Field label="Results before an abort">
-              <input type="number" min={1} placeholder="10" {...bind("min_results")} />
+              <input {...WHOLE_NUMBER} placeholder="10" {...bind("min_results")} />
             </Field>
             <Field label="Id of the campaign">
               <input placeholder="generated" {...bind("id")} />

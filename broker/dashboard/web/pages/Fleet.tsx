@@ -18,7 +18,7 @@ import { href, navigate, useParameter } from "../router";
 import { useStore } from "../store";
 import { number, reading } from "../ui/format";
 import { Choice, Field, Form, usePager } from "../ui/forms";
-import { nameTag } from "../ui/names";
+import { findTag, nameTag } from "../ui/names";
 import {
   Card,
   Count,
@@ -155,7 +155,9 @@ function DeviceList({ query, chosenTags }: { query: ListQuery; chosenTags: strin
     (key) => query.find && page.data?.devices.some((each) => hasPart(each.tags?.[key])),
   );
   const usual = chosenTags.length > 0 ? chosenTags : others.slice(0, 1);
-  const tags = [...new Set([...usual, ...found.slice(0, 2)])];
+  const tags = [
+    ...new Map([...usual, ...found.slice(0, 2)].map((key) => [key.toLowerCase(), key])).values(),
+  ];
   const empty =
     query.search || query.find || query.connected || query.where ? (
       <Empty title="No device matches">Change the search or the filter.</Empty>
@@ -168,7 +170,7 @@ function DeviceList({ query, chosenTags }: { query: ListQuery; chosenTags: strin
     <When of={page}>
       {({ devices, next }) => (
         <>
-          {devices.length === 0 && empty}
+          {devices.length === 0 && pager.empty(empty)}
           {devices.length > 0 && (
             <Table columns={["Device", "Status", ...signals, ...tags, "Last seen", "Backlog>"]}>
               {devices.map((device) => (
@@ -180,7 +182,12 @@ function DeviceList({ query, chosenTags }: { query: ListQuery; chosenTags: strin
                     <PresenceBadge device={device} />
                   </td>
                   <Cells names={signals} values={device.signals} />
-                  <Cells names={tags} values={device.tags} />
+                  <Cells
+                    names={tags}
+                    values={Object.fromEntries(
+                      tags.map((key) => [key, findTag(device.tags ?? {}, key) ?? null]),
+                    )}
+                  />
                   <td>{device.connected ? "now" : <Time at={device.last_seen} />}</td>
                   <td class="number">{number(device.queued)}</td>
                 </tr>

@@ -34,7 +34,7 @@ export function HeldCommands(): VNode | null {
             work={decide("release")}
           >
             Each one that has not expired goes to its device, also if the device has carried it out
-            before.
+            before. Expiry goes by the broker's clock, so check that first.
           </ConfirmButton>
         </>
       )}
@@ -54,6 +54,11 @@ export function HeldCommands(): VNode | null {
           </tr>
         ))}
       </Table>
+      {data.count > SHOWN_MAX && (
+        <p class="pager muted">
+          These are the first {SHOWN_MAX} of {all}. <code>naru held</code> lists more.
+        </p>
+      )}
     </Card>
   );
 }

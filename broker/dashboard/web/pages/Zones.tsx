@@ -14,7 +14,7 @@ import { href } from "../router";
 import { FileField } from "../ui/FileField";
 import { count, number } from "../ui/format";
 import { FormDialog } from "../ui/FormDialog";
-import { Choice, ConfirmButton, Field, Form } from "../ui/forms";
+import { Choice, ConfirmButton, DECIMAL_NUMBER, Field, Form } from "../ui/forms";
 import { Card, Empty, Failure, PageHead, Table, When } from "../ui/parts";
 import { usePositions } from "./Fleet";
 
@@ -103,7 +103,7 @@ function NewZone(props: {
           <input required {...bind("name")} />
         </Field>
         <Field label="Margin in metres" hint="Allows for the drift of a position near the edge.">
-          <input type="number" min={0} placeholder="0" {...bind("margin_m")} />
+          <input {...DECIMAL_NUMBER} placeholder="0" {...bind("margin_m")} />
         </Field>
         <Failure error={error} />
         <div class="row">
@@ -145,7 +145,7 @@ function ZoneTable({ zones, onChanged }: { zones: Zone[]; onChanged: () => void 
               <FormDialog
                 title={`Zone ${name}`}
                 verb="Edit"
-                inputs={[{ key: "margin_m", label: "Margin in metres", type: "number" }]}
+                inputs={[{ key: "margin_m", label: "Margin in metres", format: DECIMAL_NUMBER }]}
                 initial={{ margin_m: String(margin_m) }}
                 save={(values) => changeMargin(name, Number(values.margin_m)).then(onChanged)}
               />

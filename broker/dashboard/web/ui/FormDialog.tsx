@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { fieldsOf, useFields, type Fields } from "../api/hooks";
 import { useRemembered } from "../drafts";
-import { ConfirmDialog, Field } from "./forms";
+import { ConfirmDialog, Field, type WHOLE_NUMBER } from "./forms";
 
 export type Values = Record<string, string>;
 
@@ -13,7 +13,8 @@ export interface Input {
   hint?: string;
   /** The first is the default. */
   choices?: string[];
-  type?: "password" | "number" | "datetime-local";
+  type?: "password" | "datetime-local";
+  format?: typeof WHOLE_NUMBER;
   isRequired?: boolean;
 }
 
@@ -22,12 +23,12 @@ interface Props {
   verb: string;
   inputs: Input[];
   initial?: Values;
-  /** Gets every input, also the empty ones. */
-  save: (values: Values) => Promise<unknown>;
+  /** Gets every input, also the empty ones, and then those that the user has changed. */
+  save: (values: Values, edits: Values) => Promise<unknown>;
 }
 
-function Dialog(props: Props & { draft: Fields<Values>; onClose: () => void }) {
-  const { title, inputs, save, draft, onClose } = props;
+function Dialog(props: Props & { first: Values; draft: Fields<Values>; onClose: () => void }) {
+  const { title, inputs, save, first, draft, onClose } = props;
   const passwords = useFields<Values>({});
   const values = { ...draft.values, ...passwords.values };
   const isIncomplete = inputs.some(({ key, isRequired }) => isRequired && !values[key]);
@@ -35,16 +36,18 @@ function Dialog(props: Props & { draft: Fields<Values>; onClose: () => void }) {
     const text = values[key] ?? "";
     return [key, type === "password" ? text : text.trim()];
   };
+  const entries = inputs.map(valueOf);
+  const edits = entries.filter(([key, text]) => text !== first[key]);
   return (
     <ConfirmDialog
       title={title}
       verb="Save"
       isIncomplete={isIncomplete}
-      work={() => save(Object.fromEntries(inputs.map(valueOf)))}
+      work={() => save(Object.fromEntries(entries), Object.fromEntries(edits))}
       onClose={onClose}
     >
       <div class="stack">
-        {inputs.map(({ key, label, hint, choices, type = "text" }) => (
+        {inputs.map(({ key, label, hint, choices, format, type = "text" }) => (
           <Field key={key} label={label} hint={hint}>
             {choices ? (
               <select {...draft.bind(key)}>
@@ -55,6 +58,7 @@ function Dialog(props: Props & { draft: Fields<Values>; onClose: () => void }) {
             ) : (
               <input
                 type={type as "text"}
+                {...format}
                 autocomplete={type === "password" ? "new-password" : "off"}
                 {...(type === "password" ? passwords : draft).bind(key)}
               />
@@ -70,17 +74,23 @@ function Dialog(props: Props & { draft: Fields<Values>; onClose: () => void }) {
 export function FormDialog(props: Props): VNode {
   const { title, inputs, initial } = props;
   const name = JSON.stringify([title, inputs.map(({ key }) => key)]);
-  const [values, change] = useRemembered<Values | null>(name, null);
-  const first = inputs.map(({ key, choices }) => [key, initial?.[key] || (choices?.[0] ?? "")]);
+  const [form, change] = useRemembered<{ first: Values; values: Values } | null>(name, null);
+  const first = Object.fromEntries(
+    inputs.map(({ key, choices }) => [key, initial?.[key] || (choices?.[0] ?? "")]),
+  );
   return (
     <>
-      <button type="button" onClick={() => change(() => Object.fromEntries(first) as Values)}>
+      <button type="button" onClick={() => change(() => ({ first, values: first }))}>
         {props.verb}
       </button>
-      {values && (
+      {form && (
         <Dialog
           {...props}
-          draft={fieldsOf([values, (edit) => change((old) => old && edit(old))])}
+          first={form.first}
+          draft={fieldsOf([
+            form.values,
+            (edit) => change((old) => old && { ...old, values: edit(old.values) }),
+          ])}
           onClose={() => change(() => null)}
         />
       )}

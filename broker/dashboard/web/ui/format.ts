@@ -72,10 +72,10 @@ export function shorten(text: string, characters = 400): string {
 }
 
 /** Lists the values of nested objects, with names such as position.lat. */
-export function leaves(value: Json, prefix = ""): [string, Json][] {
+export function leaves(value: Json, label = (key: string) => key, prefix = ""): [string, Json][] {
   if (typeof value !== "object" || value === null || Array.isArray(value)) return [[prefix, value]];
   return Object.entries(value).flatMap(([name, inner]) =>
-    leaves(inner, prefix ? `${prefix}.${name}` : name),
+    leaves(inner, label, prefix ? `${prefix}.${label(name)}` : label(name)),
   );
 }
 

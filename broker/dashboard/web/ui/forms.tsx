@@ -3,9 +3,21 @@ import type { ComponentChildren, VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useAction } from "../api/hooks";
 import { useRemembered } from "../drafts";
-import { Failure } from "./parts";
+import { Empty, Failure } from "./parts";
 
 type Children = { children?: ComponentChildren };
+
+// Spread these into an input. One of the type "number" drops letters, so that 30d becomes 30.
+export const WHOLE_NUMBER = {
+  inputMode: "numeric",
+  pattern: "[1-9][0-9]{0,14}",
+  title: "A whole number above 0, without a unit",
+};
+export const DECIMAL_NUMBER = {
+  inputMode: "decimal",
+  pattern: "[0-9]{1,15}([.][0-9]+)?",
+  title: "A number without a unit",
+};
 
 export function Form({ onSubmit, children }: Children & { onSubmit: () => void }): VNode {
   const submit = (event: Event) => {
@@ -78,7 +90,10 @@ export function ConfirmDialog(props: Confirmation & { onClose: () => void }): VN
   const action = useAction();
   useLayoutEffect(() => dialog.current?.showModal(), []);
   const close = () => dialog.current?.close();
-  const confirm = () => action.run(() => props.work().then(close));
+  const confirm = () => {
+    const inputs = Array.from(dialog.current?.querySelectorAll("input") ?? []);
+    if (inputs.every((each) => each.reportValidity())) action.run(() => props.work().then(close));
+  };
   const onKeyDown = (event: KeyboardEvent) => {
     if (event.key !== "Enter" || !(event.target instanceof HTMLInputElement)) return;
     event.preventDefault();
@@ -128,6 +143,8 @@ export function usePager(
   key = "",
 ): {
   after: string | undefined;
+  /** Takes what an empty list shows. An empty later page does not prove that the list is empty. */
+  empty: (ofList: VNode) => VNode;
   controls: (next: string | null | undefined) => VNode | null;
 } {
   const [state, setState] = useRemembered(list, { key, trail: [] as string[] });
@@ -148,5 +165,15 @@ export function usePager(
       </div>
     );
   };
-  return { after: trail.at(-1), controls };
+  const empty = (ofList: VNode) =>
+    trail.length === 0 ? (
+      ofList
+    ) : (
+      <Empty title="The list ends before this page">
+        <button type="button" onClick={() => setState(() => ({ key, trail: [] }))}>
+          First page
+        </button>
+      </Empty>
+    );
+  return { after: trail.at(-1), empty, controls };
 }

@@ -14,9 +14,13 @@ nameTag.listeners.add((key) => localStorage.setItem(KEY, key));
 
 const known = new Map<string, { at: number; tags: Promise<Tags> }>();
 
+/** The keys of tags ignore case. */
+export function findTag(tags: Tags, key: string): string | undefined {
+  return Object.entries(tags).find(([each]) => each.toLowerCase() === key.toLowerCase())?.[1];
+}
+
 function nameIn(tags: Tags, id: string): string {
-  const wanted = nameTag.value.toLowerCase();
-  return Object.entries(tags).find(([key]) => key.toLowerCase() === wanted)?.[1] ?? id;
+  return findTag(tags, nameTag.value) ?? id;
 }
 
 export async function loadName(id: string): Promise<string> {

@@ -1,7 +1,7 @@
 // API tokens, MQTT users and ACL entries.
 import type { VNode } from "preact";
 import { call, getOrNull, path } from "../../api/client";
-import { withOptions } from "../../api/definitions";
+import { editDefinition, withOptions } from "../../api/definitions";
 import { may } from "../../api/session";
 import type { JsonObject } from "../../api/types";
 import { href } from "../../router";
@@ -22,18 +22,21 @@ const ACL: Input[] = [
   {
     key: "topic",
     label: "Topic filter",
-    hint: "%c is the client id, and %u the user.",
+    hint: "Without a user, %c is the client id, and %u the user.",
     isRequired: true,
   },
   { key: "access", label: "Access", choices: ["read", "write", "readwrite", "deny"] },
-  { key: "user", label: "User", hint: "Empty means every user." },
+  {
+    key: "user",
+    label: "User",
+    hint: "Empty means every client, but a user's own entries come first.",
+  },
 ];
 
-async function save(collection: string, { name = "", ...options }: Values, entry?: Entry) {
-  const url = path([collection, entry?.name ?? name]);
-  if (!entry && (await getOrNull(url)))
-    throw new Error(`The name ${name} is in use. Choose another name.`);
-  await call("PUT", url, withOptions(entry, options));
+async function create(collection: string, { name = "", ...options }: Values) {
+  const url = path([collection, name]);
+  if (await getOrNull(url)) throw new Error(`The name ${name} is in use. Choose another name.`);
+  await call("PUT", url, withOptions({}, options));
 }
 
 function editorOf(collection: string, noun: string, inputs: Input[]) {
@@ -43,7 +46,12 @@ function editorOf(collection: string, noun: string, inputs: Input[]) {
       verb={entry ? "Edit" : `New ${noun}`}
       inputs={entry ? inputs : [NAME, ...inputs]}
       initial={Object.fromEntries(inputs.map(({ key }) => [key, linesOf(entry?.[key])]))}
-      save={(values) => save(collection, values, entry).then(onSaved)}
+      save={(values, edits) =>
+        (entry
+          ? editDefinition(path([collection, entry.name]), edits)
+          : create(collection, values)
+        ).then(onSaved)
+      }
     />
   );
 }
@@ -73,7 +81,7 @@ export function Access(): VNode {
         empty="No entry was defined here. Those of an ACL file are not listed."
         columns={["User", "Access", "Topic filter"]}
         cells={({ user, access, topic }) => [
-          linesOf(user) || "every user",
+          linesOf(user) || "every user, after its own entries",
           linesOf(access),
           linesOf(topic),
         ]}

@@ -57,7 +57,7 @@ export function Collection<T extends Entry>(props: {
           return (
             <>
               {entries.length === 0 ? (
-                <Empty brief title={props.empty} />
+                pager.empty(<Empty brief title={props.empty} />)
               ) : (
                 <Table wraps columns={["Name", ...props.columns, "Actions>"]}>
                   {entries.map(row)}

@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import { call, path } from "../../api/client";
 import { count, moment, zoneAt } from "../../ui/format";
 import { FormDialog, type Input, type Values } from "../../ui/FormDialog";
+import { WHOLE_NUMBER } from "../../ui/forms";
 import { Note } from "../../ui/parts";
 import { Collection } from "./Collection";
 
@@ -19,7 +20,12 @@ interface Token {
 }
 
 type NewToken = Token & { token: string; aws_secret_access_key?: string };
-type Revoked = { name: string; open_commands?: number | null; open_campaigns?: number | null };
+type Revoked = {
+  id: string;
+  name: string;
+  open_commands?: number | null;
+  open_campaigns?: number | null;
+};
 
 const ZONE = `In ${zoneAt(Date.now())}.`;
 const INPUTS: Input[] = [
@@ -29,7 +35,7 @@ const INPUTS: Input[] = [
     key: "expires_s",
     label: "Expires after (s)",
     hint: "A day has 86400. Empty means never.",
-    type: "number",
+    format: WHOLE_NUMBER,
   },
   { key: "devices", label: "Only the devices", hint: "A pattern, such as car-*." },
   { key: "commands", label: "Only the commands", hint: "Names, separated by commas." },
@@ -67,7 +73,7 @@ function limitsOf({ devices, commands, groups, from, to, aws_access_key_id }: To
     .join("; ");
 }
 
-function LeftOpen({ name, open_commands = 0, open_campaigns = 0 }: Revoked) {
+function LeftOpen({ id, name, open_commands = 0, open_campaigns = 0 }: Revoked) {
   if (open_commands === 0 && open_campaigns === 0) return null;
   const some = (size: number | null, noun: string) =>
     size === null ? `an unknown number of ${noun}s` : count(size, noun);
@@ -75,7 +81,10 @@ function LeftOpen({ name, open_commands = 0, open_campaigns = 0 }: Revoked) {
     <Note tone="warn">
       The revoked token has left {some(open_commands, "open command")} and{" "}
       {some(open_campaigns, "campaign")}. To cancel them, run{" "}
-      <code>naru cmd cancel --sender token:{name}</code>.
+      <code>
+        naru cmd cancel --sender token:{name} --token-id {id}
+      </code>
+      .
     </Note>
   );
 }

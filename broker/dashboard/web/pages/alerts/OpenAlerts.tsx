@@ -1,7 +1,7 @@
 import type { ComponentChildren, VNode } from "preact";
 import { call, path } from "../../api/client";
 import { useHasFormat4 } from "../../api/format";
-import { useAction, useGet, usePoll } from "../../api/hooks";
+import { useAction, useGet, usePoll, useSettled } from "../../api/hooks";
 import { may } from "../../api/session";
 import type { ClusterAnswer, OpenAlert } from "../../api/types";
 import { Store, useStore } from "../../store";
@@ -57,9 +57,16 @@ export function OpenAlerts(props: {
     acknowledgements.set(acknowledgements.value + 1);
   };
   const action = useAction();
+  // A row that has just taken another's place must not get the click that was meant for that one.
+  const rows = page.data?.alerts.map(({ alert, device }) => `${alert}/${device}`) ?? [];
+  const seen = JSON.parse(useSettled(JSON.stringify(rows), 1000)) as string[];
+  const hasMoved = (row: number) => row < seen.length && seen[row] !== rows[row];
   const hasNone = !page.data?.alerts.length && !page.gap && !page.error;
   if (query.device && !pager.after && hasNone) return null;
-  const acknowledgement = ({ device, alert, acknowledged_at, acknowledged_by }: OpenAlert) => {
+  const acknowledgement = (
+    { device, alert, acknowledged_at, acknowledged_by }: OpenAlert,
+    row: number,
+  ) => {
     if (acknowledged_at) {
       return (
         <span class="name muted">
@@ -72,7 +79,7 @@ export function OpenAlerts(props: {
     return (
       <button
         type="button"
-        disabled={action.busy}
+        disabled={action.busy || hasMoved(row)}
         onClick={() => action.run(() => call("POST", url).then(onAcknowledged))}
       >
         Acknowledge
@@ -86,10 +93,16 @@ export function OpenAlerts(props: {
         {({ alerts, next, total }) => (
           <>
             {alerts.length === 0 ? (
-              <Empty
-                brief
-                title={query.acknowledged ? "No open alert matches." : "No alert is open."}
-              />
+              pager.empty(
+                <Empty
+                  brief
+                  title={
+                    query.acknowledged || query.alert
+                      ? "No open alert matches."
+                      : "No alert is open."
+                  }
+                />,
+              )
             ) : (
               <Table
                 wraps
@@ -101,8 +114,8 @@ export function OpenAlerts(props: {
                   "Acknowledged",
                 ]}
               >
-                {alerts.map((each) => (
-                  <tr key={`${each.alert}/${each.device}`}>
+                {alerts.map((each, row) => (
+                  <tr key={rows[row]}>
                     <td>
                       <span class={`badge ${each.acknowledged_at ? "plain" : "bad"}`}>
                         {each.alert}
@@ -117,7 +130,7 @@ export function OpenAlerts(props: {
                       <Time at={each.raised_at} />
                     </td>
                     <td class="text">{readings(each.values)}</td>
-                    <td>{acknowledgement(each)}</td>
+                    <td>{acknowledgement(each, row)}</td>
                   </tr>
                 ))}
               </Table>

@@ -1,14 +1,15 @@
 import type { VNode } from "preact";
-import { useRef } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { call, get, path } from "../../api/client";
 import { FINAL_STATES, newId } from "../../api/commands";
-import { useGuardCheck } from "../../api/doubts";
+import { findDoubts } from "../../api/doubts";
 import { useAction, usePoll } from "../../api/hooks";
 import { may, session } from "../../api/session";
 import type { Command } from "../../api/types";
+import { useRemembered } from "../../drafts";
 import { duration, exactDuration, number, sentence, valueText } from "../../ui/format";
-import { Form } from "../../ui/forms";
-import { Badge, Card, Empty, Failure, Time, toneOf, When } from "../../ui/parts";
+import { ConfirmDialog, Form } from "../../ui/forms";
+import { Badge, Card, Empty, Failure, Note, Time, toneOf, Warnings, When } from "../../ui/parts";
 import { CommandFields, GuardText, useCommandDraft } from "../CommandFields";
 
 const SHOWN_MAX = 30;
@@ -23,6 +24,11 @@ interface History {
 
 function isOpen(command: Command): boolean {
   return !FINAL_STATES.includes(command.state);
+}
+
+function wasWithdrawnLate({ state, states }: Command): boolean {
+  const wasSent = states.some((each) => each.state !== "queued" && each.state !== state);
+  return wasSent && ["cancelled", "superseded"].includes(state);
 }
 
 function elapsed(ms: number): string {
@@ -87,6 +93,9 @@ function Timeline({ command, cancel }: { command: Command; cancel: () => void })
           Result <code>{valueText(command.result)}</code>
         </p>
       )}
+      {wasWithdrawnLate(command) && (
+        <Note tone="warn">The command was already sent, so the device may still carry it out.</Note>
+      )}
       {command.state === "queued" && <QueuedReason command={command} />}
     </li>
   );
@@ -99,21 +108,22 @@ function SendForm(props: { id: string; history?: History; onSent: () => void }) 
   // Nothing is suggested before the guards of earlier commands are known.
   const used = new Set([...USUAL_NAMES, ...(history?.shown ?? []).map(({ name }) => name)]);
   const names = history ? (session.value?.commands ?? [...used].slice(0, 8)) : [];
-  const choose = (name: string) => {
-    draft.rename(name);
-    draft.settle(name);
-  };
   // After an error the command may have been stored, so the same input keeps its id.
-  const attempt = useRef({ input: "", id: "" });
-  const checkGuard = useGuardCheck();
+  const [attempt, setAttempt] = useRemembered("attempt", { input: "", id: "" });
+  const [doubted, setDoubted] = useState<{
+    guard: string;
+    doubts: string[];
+    send: () => Promise<void>;
+  }>();
   const send = async () => {
     const input = draft.json();
-    await checkGuard(draft.values.condition ?? "");
-    const isRepeat = attempt.current.input === input;
-    if (!isRepeat) attempt.current = { input, id: newId() };
+    const isRepeat = attempt.input === input;
+    const id = isRepeat ? attempt.id : newId();
+    setAttempt(() => ({ input, id }));
     const url = path(["devices", props.id, "commands"]);
-    const command = await call<Command>("POST", url, draft.json(attempt.current.id));
-    attempt.current.input = "";
+    const command = await call<Command>("POST", url, draft.json(id));
+    setAttempt(() => ({ input: "", id: "" }));
+    draft.markSent();
     props.onSent();
     if (isRepeat && !isOpen(command)) {
       throw new Error(
@@ -121,9 +131,15 @@ function SendForm(props: { id: string; history?: History; onSent: () => void }) 
       );
     }
   };
+  const submit = async () => {
+    const guard = draft.values.condition;
+    const doubts = await findDoubts(guard);
+    if (doubts.length > 0) setDoubted({ guard, doubts, send });
+    else await send();
+  };
   return (
     <div class="body divided">
-      <Form onSubmit={() => action.run(send)}>
+      <Form onSubmit={() => action.run(submit)}>
         <div class="row" role="group" aria-label="Suggested commands">
           {names.map((name) => (
             <button
@@ -131,7 +147,7 @@ function SendForm(props: { id: string; history?: History; onSent: () => void }) 
               type="button"
               class="chip"
               aria-pressed={name === draft.values.name}
-              onClick={() => choose(name)}
+              onClick={() => draft.rename(name)}
             >
               <span class="name">{name}</span>
             </button>
@@ -145,6 +161,21 @@ function SendForm(props: { id: string; history?: History; onSent: () => void }) 
         </div>
         <Failure error={action.error} />
       </Form>
+      {doubted && (
+        <ConfirmDialog
+          title="Is this guard right?"
+          verb="Send anyway"
+          isDestructive
+          // The dialog closes at once, so that a retry goes through the form and keeps its id.
+          work={() => Promise.resolve(action.run(doubted.send))}
+          onClose={() => setDoubted(undefined)}
+        >
+          <div class="stack">
+            <code>{doubted.guard}</code>
+            <Warnings texts={doubted.doubts} />
+          </div>
+        </ConfirmDialog>
+      )}
     </div>
   );
 }

@@ -3,16 +3,21 @@ import type { VNode } from "preact";
 import { call, path } from "../../api/client";
 import { useAction, useDraft } from "../../api/hooks";
 import { may } from "../../api/session";
-import type { DeviceState } from "../../api/types";
+import type { DeviceState, Json } from "../../api/types";
 import { leaves, valueText } from "../../ui/format";
 import { Field, Form } from "../../ui/forms";
 import { Badge, Card, Empty, Failure, Table, Time } from "../../ui/parts";
 
+/** A key with a dot is quoted as in a condition, because it differs from the nested field. */
+function fieldsIn(section: Json): Map<string, Json> {
+  return new Map(leaves(section, (key) => (/[."]/.test(key) ? JSON.stringify(key) : key)));
+}
+
 function StateTable({ state }: { state: DeviceState }) {
-  const reported = new Map(leaves(state.reported));
-  const desired = new Map(leaves(state.desired));
-  const pending = new Map(leaves(state.delta));
-  const times = new Map(leaves(state.metadata.reported));
+  const reported = fieldsIn(state.reported);
+  const desired = fieldsIn(state.desired);
+  const pending = fieldsIn(state.delta);
+  const times = fieldsIn(state.metadata.reported);
   const names = [...new Set([...reported.keys(), ...desired.keys()])].sort();
   if (names.length === 0) {
     return (
@@ -51,6 +56,9 @@ function DesiredForm({ id }: { id: string }) {
       JSON.parse(values.desired);
     } catch {
       throw new Error('The desired values must be JSON, such as {"locked": true}.');
+    }
+    if (values.desired.trim() === "null") {
+      throw new Error('Name each value to remove, as in {"locked": null}.');
     }
     // As typed, so that numbers keep their digits.
     await call("PATCH", path(["devices", id, "state"]), `{"desired":${values.desired}}`);

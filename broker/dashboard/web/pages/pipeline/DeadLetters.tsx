@@ -87,9 +87,11 @@ export function DeadLetters({ total }: { total: number }): VNode {
                 ))}
               </Table>
             ) : (
-              <Empty title="No dead letters">
-                Messages that a rule or sink cannot process appear here.
-              </Empty>
+              pager.empty(
+                <Empty title="No dead letters">
+                  Messages that a rule or sink cannot process appear here.
+                </Empty>,
+              )
             )}
             {pager.controls(data?.more ? data.cursor : null)}
           </>

@@ -1,7 +1,7 @@
 // Reads any stream that the token may read, by key and time, and edits its retention.
 import type { VNode } from "preact";
-import { call, getOrNull, path } from "../../api/client";
-import { withOptions } from "../../api/definitions";
+import { getOrNull, path } from "../../api/client";
+import { editDefinition } from "../../api/definitions";
 import { useDraft, useGet, usePoll, type Read } from "../../api/hooks";
 import { may } from "../../api/session";
 import type { JsonObject, RecordPage, Stream } from "../../api/types";
@@ -32,7 +32,7 @@ function Limits({ name }: { name: string }) {
       verb="Edit limits"
       inputs={LIMITS}
       initial={Object.fromEntries(LIMITS.map(({ key }) => [key, linesOf(data[key])]))}
-      save={(values) => call("PUT", url, withOptions(data, values)).then(reload)}
+      save={(_values, edits) => editDefinition(url, edits).then(reload)}
     />
   );
 }
@@ -94,7 +94,7 @@ function Records({ name }: { name: string }) {
         {({ records, more, cursor }) => (
           <>
             {records.length === 0 ? (
-              <Empty brief title="No record matches." />
+              pager.empty(<Empty brief title="No record matches." />)
             ) : (
               <Table wraps columns={["Received", "Key", "Payload"]}>
                 {records
