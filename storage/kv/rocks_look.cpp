@@ -174,8 +174,11 @@ void RocksLook::each_hidden(Family family, BytesView from, BytesView to, BytesVi
       parts_->db->NewIterator(read, parts_->families[static_cast<std::size_t>(family)])};
   for (row->Seek(to_slice(from)); row->Valid(); row->Next()) {
     const BytesView key = to_view(row->key());
-    const bool is_current = key < damaged->smallestkey || key > damaged->largestkey;
-    if ((!to.empty() && key >= to) || !visit(key, to_view(row->value()), is_current)) return;
+    if (!to.empty() && key >= to) return;
+    // A lookup succeeds if a newer table has the key, or the damaged block cannot have it.
+    const auto found = get(family, key, Reach::disk);
+    if (found && !*found) continue;
+    if (!visit(key, found ? BytesView{**found} : to_view(row->value()), found.has_value())) return;
   }
 }
 

@@ -5,10 +5,10 @@ import os
 import subprocess
 
 import pytest
-from cluster_actions import await_problem, lane_of, names_on, naru, run_naru
+from cluster_actions import await_problem, lane_of, names_on, naru, number_of, run_naru
 from command_devices import send_command
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, Server, wait_until
-from replicated_cluster import await_settled
+from replicated_cluster import ReplicatedCluster, await_settled, wipe
 from small_disk import SmallDisk
 from stored_reports import is_of_streams, send_reports, stored_numbers
 
@@ -106,13 +106,12 @@ def test_a_repair_keeps_the_definitions_and_holds_the_commands(start_broker):
     assert "API tokens" in repair.stderr
 
 
-def test_a_repair_does_not_start_the_time_again(start_broker):
+def test_a_repair_keeps_the_rows_that_are_newer_than_the_damage(start_broker):
     node = start_broker()
     send_command(node, "car", "unlock")
-    if damage_and_repair(stopped(node), b"meta").returncode == 0:  # The log had the time.
-        await_problem(node.start(), "held")
-    else:
-        assert not list(node.data.glob("store.*"))
+    assert damage_and_repair(stopped(node), b"meta").returncode == 0
+    await_problem(node.start(), "held")
+    assert "format_version_raised" not in node.log()
 
 
 def test_a_backup_is_not_taken_for_a_deleted_log(start_broker, tmp_path):
@@ -259,3 +258,25 @@ def test_verifying_writes_nothing(start_broker):
         return {path: path.stat().st_mtime_ns for path in node.data.rglob("*")}
 
     assert files_after(3) == files_after(2)
+
+
+@pytest.mark.long
+@pytest.mark.timeout(300)
+def test_the_last_copy_is_repaired_and_refills_the_others(found):
+    cluster = ReplicatedCluster(3, "shards 1", DEFAULT_SECTIONS,
+                                own_lines=["", "", "cluster_witness true"])
+    nodes = last, lost, _ = found(cluster).nodes
+    await_settled(nodes)
+    fill(last)
+    wait_until(lambda: stored_numbers(last) == REPORTS, 30)
+    number = number_of(lost)
+    wipe(lost)
+    flip_bit(last, "blob")
+    repair = ("store", "repair", "--data", last.data, "--yes")
+    assert "--last-copy" in run_naru(last, *repair).stderr
+    naru(last, *repair, "--last-copy")
+    await_problem(last.start(), f"--forget {number}")
+    naru(last, "nodes", "--forget", number, "--force")
+    lost.start()
+    await_settled(nodes)
+    assert len(stored_numbers(lost)) == len(REPORTS) - 1
