@@ -26,7 +26,7 @@ BytesView take_next(BytesView& text) {
   return {};
 }
 
-bool is_same(BytesView word, BytesView name) {
+bool is_keyword(BytesView word, BytesView name) {
   return std::ranges::equal(word, name, [](char a, char b) { return (a | 0x20) == b; });
 }
 
@@ -91,7 +91,7 @@ Result<TopicRule> TopicRule::parse(BytesView text, Bytes* doubt) {
   if (const BytesView word = take_next(text); !word.empty()) {
     bool known = false;
     for (const auto& [name, direction] : directions) {
-      if (!is_same(word, name)) continue;
+      if (!is_keyword(word, name)) continue;
       rule.direction = direction;
       known = true;
     }
