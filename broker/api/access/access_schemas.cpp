@@ -38,6 +38,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::access_schem
   {"AclEntry", "An ACL entry", R"(
     name!str Its name
     problem:str Why it does not work on this node
+    warnings:[str] What is doubtful about it
     user:any Its user
     access!AclAccess
     topic!any Its topic filter

@@ -35,10 +35,10 @@ Result<Json> collect_pages(ControlClient& broker, const PagedRequest& request) {
     print_warnings(*answer);
     if (const Json left_out = find_member(*answer, "left_out");
         left_out.is_object() && after.empty()) {
-      print_error("samples from " + time_cell(left_out, "from") + " to " +
-                  time_cell(left_out, "to") +
-                  " that came too late or twice, and have given no trips or events: " +
-                  member_cell(left_out, "samples"));
+      print_error(
+          "samples from " + time_cell(left_out, "from") + " to " + time_cell(left_out, "to") +
+          " that still wait, or came too late or twice, and have given no trips or events: " +
+          member_cell(left_out, "samples"));
     }
     for (const Json& element : find_member(*answer, request.name)) list.push_back(element);
     const Json next = find_member(*answer, "next");

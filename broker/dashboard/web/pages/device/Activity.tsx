@@ -15,7 +15,7 @@ function Incomplete({ page }: { page?: Page }) {
       {next && <Note tone="warn">The newest are missing. Choose a shorter range.</Note>}
       {left_out && (
         <Note tone="warn">
-          Left out, as too late or repeated: {count(left_out.samples, "sample")} from{" "}
+          Left out, as pending, too late or repeated: {count(left_out.samples, "sample")} from{" "}
           {moment(left_out.from)} to {moment(left_out.to)}.
         </Note>
       )}
