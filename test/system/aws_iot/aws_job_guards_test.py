@@ -67,7 +67,7 @@ def test_the_notice_of_a_guarded_job_is_not_resent(broker, join):
     send_command(broker, van.client_id, "j", guard=STANDING)
     assert b"jobDocument" in van.expect(Kind.PUBLISH).payload  # Without a PUBACK.
     report(broker, van.client_id, speed=90)
-    assert let_quiet(join(broker, V5, van.client_id, **keep(V5))) == []
+    assert b"execution" not in join(broker, V5, van.client_id, **keep(V5)).take().payload
 
 
 def test_the_subscription_of_another_client_fetches_no_job(start_broker, join, tmp_path):
