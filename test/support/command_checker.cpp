@@ -58,9 +58,7 @@ class Fate {
     if (steps_.empty()) return {};
     const CommandState end = steps_.back().state;
     if (!broker::has_ended(end)) return "never ended";
-    const bool was_cancelled =
-        std::ranges::count(steps_, CommandState::cancelled, &Step::state) != 0;
-    if (cancelled_at_ && !was_cancelled) return "is not cancelled though promised";
+    if (cancelled_at_ && end != CommandState::cancelled) return "is not cancelled though promised";
     for (const Step& word : taken_) {
       const bool stands = std::any_of(steps_.begin(), steps_.end(), [&](const Step& step) {
         return step.state >= word.state && (step.at <= word.at || on_the_way_ != 0);
@@ -86,9 +84,7 @@ class Fate {
     steps_.push_back({state, record.at});
     if (first && state != CommandState::queued) return "did not begin as queued";
     if (first && is_refused()) return "was refused and is in the ledger";
-    const bool may_have_run =
-        before == CommandState::expired || (before == CommandState::cancelled && received_);
-    const bool is_late = may_have_run && broker::has_ended(state) &&
+    const bool is_late = before == CommandState::expired && broker::has_ended(state) &&
                          broker::device_may_report(state);  // What a device has done, it has done.
     if (!first && !is_late && (broker::has_ended(before) || state <= before)) return "went back";
     const bool has_ended =

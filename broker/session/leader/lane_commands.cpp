@@ -37,18 +37,27 @@ auto entries_of_device(const auto& commands, BytesView device) {
                                commands.lower_bound(Bytes{device} + '\1')};
 }
 
-// Returns true if the broker has ended a command that may have reached its device, whose result
-// then replaces that end. A device's own rejection always follows `delivered`, and so does the
-// guard's rejection of a fetched job.
-bool takes_late_result(const CommandRow& row, CommandState result) {
+// An earlier delivery may have reached the device, whose result then has the last word. A device's
+// own rejection always follows `delivered`, and so does the guard's rejection of a fetched job.
+bool was_stopped_by_guard(const CommandRow& row) {
+  return state_of(row) == CommandState::rejected &&
+         (row.steps[row.steps.size() - 2].state <= CommandState::sent ||
+          (row.steps[row.steps.size() - 2].state == CommandState::delivered &&
+           row.result.starts_with(R"({"reason":"guard: )")));
+}
+
+// A withdrawal is final, but can come too late for a command that was sent. Returns the result that
+// records the device's outcome, or an empty string.
+Bytes result_after_withdrawal(const CommandRow& row, const hop::CommandReply& reply) {
   using enum CommandState;
-  if (!has_ended(state_of(row)) || !has_ended(result) || !device_may_report(result)) return false;
-  const CommandState before = row.steps[row.steps.size() - 2].state;
-  if (state_of(row) == cancelled || state_of(row) == superseded)
-    return before != queued && result != rejected;
-  return state_of(row) == rejected &&
-         (before <= sent ||
-          (before == delivered && row.result.starts_with(R"({"reason":"guard: )")));
+  if ((state_of(row) != cancelled && state_of(row) != superseded) || !has_ended(reply.state) ||
+      row.steps[row.steps.size() - 2].state == queued)
+    return {};
+  JsonObjectWriter result;
+  result.text("reason", "the device already had the command");
+  result.text("state", name(reply.state));
+  if (!reply.result.empty()) result.raw("result", reply.result);
+  return result.finish();
 }
 
 }  // namespace
@@ -520,14 +529,16 @@ bool LaneCommands::append_step(LaneState& lane, BytesView device, BytesView id, 
   if (is_withdrawal && context_.ask(&CommandDelivery::has_left, lane, *now)) return false;
   const bool is_progress = state == CommandState::running && state_of(*now) == state &&
                            (counts_repeats || (!result.empty() && result != now->result));
-  const bool is_late = takes_late_result(*now, state);
-  if (!is_progress && !may_follow(state_of(*now), state) && !is_late) return false;
+  const bool is_result = has_ended(state) && device_may_report(state);
+  if (!is_progress && !may_follow(state_of(*now), state) &&
+      !(is_result && was_stopped_by_guard(*now)))
+    return false;
   CommandRow row = *now;
   // Who works on it has got it, whether or not its PUBACK has come.
   if (device_may_report(state) && state_of(row) < CommandState::delivered) {
     add_step(lane, row, CommandState::delivered, unit);
   }
-  if (!result.empty() || is_late) row.result = Bytes{result};
+  if (!result.empty() || was_stopped_by_guard(*now)) row.result = Bytes{result};
   add_step(lane, row, state, unit);
   put(lane, std::move(row), unit, nullptr);
   return true;
@@ -636,6 +647,14 @@ void LaneCommands::on(hop::CommandReply& reply) {
   UnitDraft unit{context_.units};
   reply_faults_[lane.lane()].erase(name_in(reply.device, reply.id));
   append_step(lane, reply.device, reply.id, reply.state, reply.result, unit);
+  if (const CommandRow* const row = latest(lane, reply.device, reply.id)) {
+    Bytes late = result_after_withdrawal(*row, reply);
+    if (!late.empty() && late != row->result) {
+      CommandRow changed = *row;
+      changed.result = std::move(late);
+      put(lane, std::move(changed), unit, nullptr);
+    }
+  }
   unit.reply(reply.reply);
   if (unit.empty()) return unit.join(pending_step(reply.device, reply.id));
   unit.submit(true);

@@ -249,18 +249,20 @@ def test_the_newest_of_a_group_wins(own_broker, car, dial, version):
     reply(awake, last, "running")
     await_state(own_broker, last, "running")
     send(own_broker, "lock", group="doors")
-    reply(awake, last, "succeeded")
-    assert states(fetch(own_broker, last))[-3:] == ["running", "superseded", "succeeded"]
+    reply(awake, last, "succeeded")  # It has ended: too late.
+    assert states(fetch(own_broker, last))[-2:] == ["running", "superseded"]
 
 
-def test_a_result_replaces_a_cancellation_that_came_too_late(own_broker, car):
+def test_a_cancellation_that_came_too_late_shows_the_outcome(own_broker, car):
     command = send(own_broker)
     car.take()
     await_state(own_broker, command, "delivered")
     assert own_broker.api("DELETE", f"/v1/devices/{CAR}/commands/{command['id']}")[0] == 200
     reply(car, command, "succeeded", "open")
+    own_broker.crash_and_restart()
     ended = fetch(own_broker, command)
-    assert (states(ended)[-2:], ended["result"]) == (["cancelled", "succeeded"], "open")
+    assert ended["state"] == "cancelled"
+    assert ended["result"].items() >= {"state": "succeeded", "result": "open"}.items()
 
 
 def test_cancel_before_delivery(own_broker, car, dial, version):
