@@ -7,8 +7,8 @@
 #include <utility>
 
 #include <rocksdb/utilities/debug.h>
-#include "storage/kv/mem_kv.hpp"
 
+#include "storage/kv/mem_kv.hpp"
 #include "storage/kv/rocks_kv_parts.hpp"
 
 namespace naru::storage {
@@ -139,27 +139,28 @@ bool RocksLook::has_lost_writes() const {
 }
 
 // An iterator stops at the first bad blob. GetAllKeyVersions() reads only the tables.
-void RocksLook::each_readable(Family family, BytesView from, BytesView to,
-                              const HiddenRow& visit) const {
+Result<void> RocksLook::each_readable(Family family, BytesView from, BytesView to,
+                                      const HiddenRow& visit) const {
   constexpr std::size_t step_keys = 1'000;
   std::vector<rocksdb::KeyVersion> versions;
   for (Bytes next{from};;) {
     const rocksdb::Status listed = rocksdb::GetAllKeyVersions(
         parts_->db.get(), parts_->families[static_cast<std::size_t>(family)], to_slice(next),
         to_slice(to), step_keys, &versions);
-    if (!listed.ok() || versions.empty()) return;
+    if (!listed.ok()) return parts_->error_of(listed, "scan");
+    if (versions.empty()) return {};
     for (const rocksdb::KeyVersion& each : versions) {
       if (each.user_key < next) continue;  // An older version.
-      if (!to.empty() && each.user_key >= to) return;
+      if (!to.empty() && each.user_key >= to) return {};
       next = each.user_key + '\0';
       const auto row = get(family, each.user_key, Reach::disk);
-      if (row && *row && !visit(each.user_key, row->value_or(""), true)) return;
+      if (row && *row && !visit(each.user_key, row->value_or(""), true)) return {};
     }
   }
 }
 
-void RocksLook::each_hidden(Family family, BytesView from, BytesView to, BytesView error,
-                            const HiddenRow& visit) const {
+Result<void> RocksLook::each_hidden(Family family, BytesView from, BytesView to, BytesView error,
+                                    const HiddenRow& visit) const {
   std::vector<rocksdb::LiveFileMetaData> tables;
   parts_->db->GetLiveFilesMetaData(&tables);
   const auto damaged = std::ranges::find_if(tables, [error](const auto& table) {
@@ -174,12 +175,15 @@ void RocksLook::each_hidden(Family family, BytesView from, BytesView to, BytesVi
       parts_->db->NewIterator(read, parts_->families[static_cast<std::size_t>(family)])};
   for (row->Seek(to_slice(from)); row->Valid(); row->Next()) {
     const BytesView key = to_view(row->key());
-    if (!to.empty() && key >= to) return;
+    if (!to.empty() && key >= to) return {};
     // A lookup succeeds if a newer table has the key, or the damaged block cannot have it.
     const auto found = get(family, key, Reach::disk);
     if (found && !*found) continue;
-    if (!visit(key, found ? BytesView{**found} : to_view(row->value()), found.has_value())) return;
+    if (!visit(key, found ? BytesView{**found} : to_view(row->value()), found.has_value()))
+      return {};
   }
+  if (!row->status().ok()) return parts_->error_of(row->status(), "scan");
+  return {};
 }
 
 Result<std::unique_ptr<RocksLook>> RocksLook::open(const RocksOptions& options) {

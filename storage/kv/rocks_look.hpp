@@ -32,10 +32,11 @@ class RocksLook final : public KvStore {
   // until `visit` returns false. `error` is the text of the failed read. A row is current if the
   // damaged table cannot have replaced or deleted it.
   using HiddenRow = std::function<bool(BytesView key, BytesView value, bool is_current)>;
-  void each_hidden(Family family, BytesView from, BytesView to, BytesView error,
-                   const HiddenRow& visit) const;
+  Result<void> each_hidden(Family family, BytesView from, BytesView to, BytesView error,
+                           const HiddenRow& visit) const;
   // Visits the rows of a range whose own blobs are intact.
-  void each_readable(Family family, BytesView from, BytesView to, const HiddenRow& visit) const;
+  Result<void> each_readable(Family family, BytesView from, BytesView to,
+                             const HiddenRow& visit) const;
 
   // Errc::corrupt: what is there is damaged. newer: a later release wrote it.
   Result<std::optional<Bytes>> get(Family family, BytesView key,

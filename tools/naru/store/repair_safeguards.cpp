@@ -6,13 +6,13 @@
 #include "broker/app/store/restored_store.hpp"
 #include "broker/session/leader/record_set.hpp"
 #include "cluster/lanes/lane_id.hpp"
-#include "storage/kv/rocks_kv.hpp"
 #include "storage/tables/lane_reader.hpp"
 #include "storage/tables/lane_rows.hpp"
 #include "storage/tables/meta.hpp"
 #include "storage/tables/packing_store.hpp"
 #include "storage/tables/schema.hpp"
 #include "storage/tables/stream_packs.hpp"
+#include "tools/naru/store/lost_commands.hpp"
 
 namespace naru::tools {
 namespace {
@@ -23,9 +23,7 @@ Bytes record_set_prefix() {
 }
 
 bool touches_record_set(const ReadableRows::Gap& gap) {
-  const Bytes prefix = record_set_prefix();
-  return gap.damage.family == storage::Family::stream &&
-         gap.from < storage::end_of_prefix(prefix) && (gap.to.empty() || gap.to > prefix);
+  return touches_prefix(gap, storage::Family::stream, record_set_prefix());
 }
 
 // The start of a broker would otherwise replace the node's copy with the incomplete record set.
@@ -58,9 +56,7 @@ Result<void> restore_definitions(storage::KvStore& store) {
 
 // Returns true if the store can hold commands.
 Result<bool> complete_rows(const std::string& directory, Gaps gaps) {
-  storage::RocksOptions options;
-  options.directory = directory;
-  const auto store = storage::RocksKv::open(options);
+  const auto store = open_for_repair(directory);
   if (!store) return store.error();
   const auto time = storage::read_time(**store);
   if (!time) return time.error();
@@ -71,12 +67,25 @@ Result<bool> complete_rows(const std::string& directory, Gaps gaps) {
   if (std::ranges::any_of(gaps, touches_record_set)) {
     if (const auto restored = restore_definitions(**store); !restored) return restored.error();
   }
+  const auto withdrawn = withdraw_incomplete_commands(**store, gaps, SystemClock{}.wall());
+  if (!withdrawn) return withdrawn.error();
   const auto node = storage::next_incarnation(**store, 0);
   if (!node) return node.error();
   return supports(node->format_version(), Feature::restored_holds);
 }
 
 }  // namespace
+
+Result<std::unique_ptr<storage::RocksKv>> open_for_repair(const std::string& directory) {
+  storage::RocksOptions options;
+  options.directory = directory;
+  return storage::RocksKv::open(options);
+}
+
+bool touches_prefix(const ReadableRows::Gap& gap, storage::Family family, BytesView prefix) {
+  return gap.damage.family == family && gap.from < storage::end_of_prefix(prefix) &&
+         (gap.to.empty() || gap.to > prefix);
+}
 
 bool is_in_blobs(const ReadableRows::Gap& gap) {
   return gap.damage.family == storage::Family::stream &&
@@ -111,8 +120,8 @@ std::vector<std::string> describe_side_effects(Gaps gaps) {
         "erasure that was logged after the last store_scrubbed");
   if (!std::ranges::all_of(gaps, is_in_blobs))
     effects.emplace_back(
-        "open commands may lose their guards and senders, so they are held (from format version "
-        "3); cancel them with naru held, and send them again");
+        "open commands that may lose their guards or senders are cancelled. The others are held "
+        "(from format version 3); decide on them with naru held");
   return effects;
 }
 

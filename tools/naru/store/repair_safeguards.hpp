@@ -6,24 +6,29 @@
 // File IO, on the store of a stopped broker.
 #pragma once
 
+#include <memory>
 #include <span>
 #include <string>
 #include <vector>
 
+#include "storage/kv/rocks_kv.hpp"
 #include "tools/naru/store/readable_rows.hpp"
 
 namespace naru::tools {
 
 using Gaps = std::span<const ReadableRows::Gap>;
 
+Result<std::unique_ptr<storage::RocksKv>> open_for_repair(const std::string& directory);
+// Returns true if the gap can have had a key with this prefix.
+bool touches_prefix(const ReadableRows::Gap& gap, storage::Family family, BytesView prefix);
 // Returns true if only values of the streams' blob files are unreadable.
 bool is_in_blobs(const ReadableRows::Gap& gap);
 // Returns true if a version of the row that the damage may have replaced is better than none.
 bool is_safe_if_outdated(storage::Family family, BytesView key, BytesView value);
 // Returns what the gaps may cost besides their records, and what the operator must then do.
 std::vector<std::string> describe_side_effects(Gaps gaps);
-// Restores the lost definitions from the node's copy, and holds the open commands if their guards
-// or senders may be lost. Fails if the store has lost its time.
+// Restores the lost definitions from the node's copy, withdraws the incomplete commands, and holds
+// the other open ones. Fails if the store has lost its time.
 Result<void> apply_safeguards(const std::string& directory, Gaps gaps);
 
 }  // namespace naru::tools

@@ -26,12 +26,6 @@ namespace {
 
 using ErrorKind = storage::ReadError::Kind;
 
-Result<std::unique_ptr<storage::RocksKv>> open_for_repair(const std::string& directory) {
-  storage::RocksOptions options;
-  options.directory = directory;
-  return storage::RocksKv::open(options);
-}
-
 bool has_other_replicas(const storage::KvStore& store) {
   const auto row = store.get(storage::Family::log, broker::directory_key);
   cluster::Directory directory;
@@ -52,8 +46,11 @@ std::vector<ReadableRows::Gap> exact_gaps(const storage::RocksLook& store, Gaps 
       from = Bytes{key} + '\0';
       return true;
     };
-    if (is_in_blobs(gap)) store.each_readable(gap.damage.family, gap.from, gap.to, end_before);
-    gaps.push_back({gap.damage, from, gap.to});
+    Result<void> listed;
+    if (is_in_blobs(gap))
+      listed = store.each_readable(gap.damage.family, gap.from, gap.to, end_before);
+    gaps.push_back(
+        {{gap.damage.family, listed ? gap.damage.text : listed.error().text}, from, gap.to});
   }
   return gaps;
 }
@@ -114,12 +111,16 @@ Result<void> copy_readable(const storage::RocksLook& from, const std::string& di
   }
   for (const ReadableRows::Gap& gap : readable.gaps()) {
     const storage::Family family = gap.damage.family;
-    from.each_hidden(family, gap.from, gap.to, gap.damage.text,
-                     [&](BytesView key, BytesView value, bool is_current) {
-                       if (is_current || is_safe_if_outdated(family, key, value))
-                         copy(family, key, value);
-                       return step.has_value();
-                     });
+    const Result<void> listed =
+        from.each_hidden(family, gap.from, gap.to, gap.damage.text,
+                         [&](BytesView key, BytesView value, bool is_current) {
+                           if (is_current || is_safe_if_outdated(family, key, value))
+                             copy(family, key, value);
+                           return step.has_value();
+                         });
+    // More damage within a gap is part of that gap. Any other error may pass.
+    if (!listed && storage::ReadError::kind_of(listed.error().text) == ErrorKind::other)
+      return listed.error();
   }
   if (step) step = (*store)->commit(batch, storage::Durability::synced);
   if (step || step.error().code != Errc::no_space) return step;
