@@ -121,6 +121,10 @@ void Replication::receive(MemberNumber from, GroupId id, peer::Message& message,
       sender_.on(from, each, directory_);
     } else if constexpr (std::is_same_v<Kind, peer::Report> || std::is_same_v<Kind, peer::Rests>) {
       reports_.on(from, std::move(each));
+    } else if constexpr (std::is_same_v<Kind, peer::Damaged>) {
+      replicas_.touch(id).damage_reported_at[from] = host().now();
+    } else if constexpr (std::is_same_v<Kind, peer::Replaceable>) {
+      if (each.term == replicas_[id].group.term()) steering_.erase_if_damaged(id, directory_);
     } else if constexpr (std::is_same_v<Kind, peer::SharedPayload> ||
                          std::is_same_v<Kind, peer::PayloadMissing>) {
       replicas_.payloads().on(from, std::move(each));

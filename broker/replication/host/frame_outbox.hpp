@@ -63,7 +63,8 @@ class FrameOutbox {
     return std::holds_alternative<raft::VoteRequest>(message) ||
            std::holds_alternative<raft::VoteResponse>(message) ||
            std::holds_alternative<peer::Report>(message) ||
-           std::holds_alternative<peer::Rests>(message);
+           std::holds_alternative<peer::Rests>(message) ||
+           std::holds_alternative<peer::Damaged>(message);
   }
   void send(Link link, peer::Frame& frame) {
     frame.sent_at = host_.store_now();

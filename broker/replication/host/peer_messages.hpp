@@ -210,12 +210,27 @@ struct Beat {
   }
 };
 
+// Sent with each Report, for each group of which the sender cannot read some rows.
+struct Damaged {
+  template <class Archive>
+  void fields(Archive& /*a*/) {}
+};
+
+// The leader's answer to Damaged: it has read its whole copy, and can refill the receiver.
+struct Replaceable {
+  cluster::raft::Term term = 0;
+  template <class Archive>
+  void fields(Archive& a) {
+    a(term);
+  }
+};
+
 // A message's tag is its position in this list. Append only.
 using Message =
     std::variant<cluster::raft::VoteRequest, cluster::raft::VoteResponse, cluster::raft::Append,
                  cluster::raft::AppendResponse, cluster::raft::TimeoutNow, SnapshotChunk,
                  SnapshotAck, Admit, Describe, Remove, PreferLeader, Name, Report, RestartLanes,
-                 SharedPayload, PayloadMissing, SharingChunk, Rests, Beat>;
+                 SharedPayload, PayloadMissing, SharingChunk, Rests, Beat, Damaged, Replaceable>;
 
 // The messages of all groups for one node.
 struct Frame {

@@ -4,6 +4,7 @@
 // group; where it holds no copy, the group is incomplete and idle.
 #pragma once
 
+#include <map>
 #include <optional>
 
 #include "broker/replication/host/replication_host.hpp"
@@ -41,6 +42,11 @@ struct Replica {
   bool has_work() const {
     return group.has_messages() || group.has_unsaved() || deferrable() > applied() || !work.empty();
   }
+  // Returns true if the peer has just reported that its copy is damaged.
+  bool is_damaged_on(MemberNumber peer, Instant now) const {
+    const auto found = damage_reported_at.find(peer);
+    return found != damage_reported_at.end() && now - found->second < Seconds{2};
+  }
 
   raft::Group group;
   StateMachine& machine;
@@ -50,6 +56,7 @@ struct Replica {
   // On the leader: the entry that it is waiting to commit, and since when.
   raft::Index awaited = 0;
   Instant awaited_since{};
+  std::map<MemberNumber, Instant> damage_reported_at{};
   bool is_loading = false;        // The state machine reads a snapshot back, and takes no work.
   bool is_newly_loaded = false;   // `applied` is a snapshot's index, which has to be saved.
   bool has_partial_copy = false;  // From a snapshot's first chunk until it is loaded or erased.

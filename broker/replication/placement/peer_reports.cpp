@@ -30,8 +30,7 @@ void PeerReports::tick(const cluster::Directory& directory) {
   });
   if (settings_.planted != PlantedFault::ignore_cut_link) cuts_.update(directory, reports_, now);
   update_own(directory);
-  for (const MemberNumber peer : own_.reached)
-    send(peer, directory.supports(Feature::resting_groups));
+  for (const MemberNumber peer : own_.reached) send(peer, directory);
 }
 
 void PeerReports::update_own(const cluster::Directory& directory) {
@@ -57,7 +56,8 @@ void PeerReports::update_own(const cluster::Directory& directory) {
   }
 }
 
-void PeerReports::send(MemberNumber to, bool may_rest) {
+void PeerReports::send(MemberNumber to, const cluster::Directory& directory) {
+  const bool may_rest = directory.supports(Feature::resting_groups);
   const Instant now = host_.now();
   peer::Report report = own_;
   peer::Rests rests;
@@ -65,6 +65,8 @@ void PeerReports::send(MemberNumber to, bool may_rest) {
   rests.groups.reserve(cluster::group_count);
   for (GroupId id = 0; id < cluster::group_count && !own_.is_stalled; ++id) {
     const raft::Group& group = replicas_[id].group;
+    if (replicas_[id].is_damaged && directory.supports(Feature::damage_reports))
+      outbox_.add(to, id, peer::Damaged{});
     if (group.leader() != to) {
       if (std::ranges::count(group.followers(), to, &raft::FollowerProgress::node) != 0)
         report.contacts.push_back({id, group.term(), true});

@@ -40,7 +40,7 @@ class PeerReports {
 
  private:
   void update_own(const cluster::Directory& directory);
-  void send(MemberNumber to, bool may_rest);
+  void send(MemberNumber to, const cluster::Directory& directory);
 
   ReplicationHost& host_;
   const ReplicationSettings& settings_;

@@ -33,7 +33,7 @@ void ReplicaSteering::tick(const cluster::Directory& directory) {
       steer(id, directory);
     } else {
       erase_if_removed(id);
-      if (replicas_[id].is_damaged) erase_if_replaceable(id, directory);
+      if (!directory.supports(Feature::damage_reports)) erase_if_damaged(id, directory);
     }
   }
 }
@@ -104,11 +104,15 @@ std::optional<raft::Configuration> ReplicaSteering::next_configuration(
 
 unsigned ReplicaSteering::handicap(GroupId id, MemberNumber voter,
                                    const cluster::Directory& directory) const {
-  constexpr unsigned of_witness = 256, of_stepping_aside = 257;  // Above any shortage.
+  // These are above any shortage.
+  constexpr unsigned of_damage = 256, of_witness = 257, of_stepping_aside = 258;
   if (steps_aside(reports_, voter)) return of_stepping_aside;
   const peer::Report* const report = reports_.find(voter);
   if (id == cluster::cluster_log || voter > directory.roles.size()) return 0;
   if (directory.roles[voter - 1u].is_witness) return of_witness;
+  if (voter == settings_.self() ? replicas_[id].is_damaged
+                                : replicas_[id].is_damaged_on(voter, host_.now()))
+    return of_damage;
   if (report == nullptr || report->shortage == 0) return 0;
   // A leader with more space helps only if a majority has it. It would fill the others' disks.
   const raft::Group& group = replicas_[id].group;
@@ -159,7 +163,7 @@ MemberNumber ReplicaSteering::successor(GroupId id, const cluster::Directory& di
     return is_caught_up(group, each) && !(is_lane && directory.roles[each - 1u].is_witness);
   };
   const bool must_leave =
-      !lists(wanted, settings_.self()) || replicas_[id].is_damaged ||
+      !lists(wanted, settings_.self()) ||
       (is_lane && (settings_.is_witness || directory.roles[settings_.self() - 1u].is_draining));
   if (is_lane) {
     const MemberNumber home = directory.lanes[id].home;
@@ -174,8 +178,8 @@ MemberNumber ReplicaSteering::successor(GroupId id, const cluster::Directory& di
   if (is_lane) {
     const MemberNumber home = directory.lanes[id].home;
     // The preferred leader is still being filled. One handover is enough.
-    if (!settings_.is_witness && !replicas_[id].is_damaged &&
-        group.log().configuration().is_learner(home) && peers_.reaches(home))
+    if (!settings_.is_witness && group.log().configuration().is_learner(home) &&
+        peers_.reaches(home))
       return 0;
   }
   if (!must_leave) return 0;
@@ -199,7 +203,8 @@ MemberNumber ReplicaSteering::successor(GroupId id, const cluster::Directory& di
 }
 
 // A leader that holds the lane's data has every committed entry, and refills this replica.
-void ReplicaSteering::erase_if_replaceable(GroupId id, const cluster::Directory& directory) {
+void ReplicaSteering::erase_if_damaged(GroupId id, const cluster::Directory& directory) {
+  if (!replicas_[id].is_damaged) return;
   const MemberNumber leader = replicas_[id].group.leader();
   if (leader == 0 || leader == settings_.self() || leader > directory.roles.size()) return;
   if (!directory.roles[leader - 1u].is_witness) replicas_.erase(id);

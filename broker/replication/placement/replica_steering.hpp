@@ -29,6 +29,8 @@ class ReplicaSteering {
   void tick(const cluster::Directory& directory);
   // Returns true if the preferred leader of any lane is fit to lead it, and does not yet.
   bool awaits_handover(const cluster::Directory& directory) const;
+  // Erases a follower's damaged copy, which the group's leader then refills.
+  void erase_if_damaged(GroupId id, const cluster::Directory& directory);
 
  private:
   using Members = std::vector<MemberNumber>;
@@ -42,7 +44,6 @@ class ReplicaSteering {
   MemberNumber fitter_follower(GroupId id, const cluster::Directory& directory) const;
   bool is_caught_up(const raft::Group& group, MemberNumber voter) const;
   MemberNumber successor(GroupId id, const cluster::Directory& directory) const;
-  void erase_if_replaceable(GroupId id, const cluster::Directory& directory);
   void erase_if_removed(GroupId id);
 
   ReplicationHost& host_;

@@ -20,11 +20,18 @@ void SnapshotSender::tick(const cluster::Directory& directory) {
   if (transfers_.empty()) sent_payloads_.clear();
 }
 
+bool SnapshotSender::needs_dry_run(GroupId id, const raft::FollowerProgress& follower) const {
+  return !settings_.is_witness && !follower.needs_snapshot() &&
+         replicas_[id].is_damaged_on(follower.node(), host_.now());
+}
+
 bool SnapshotSender::is_wanted(const Transfer& transfer) const {
   const raft::Group& group = replicas_[transfer.group].group;
   return group.term() == transfer.chunk.term &&
          std::ranges::any_of(group.followers(), [&](const raft::FollowerProgress& each) {
-           return each.node() == transfer.to && each.needs_snapshot();
+           return each.node() == transfer.to &&
+                  (transfer.is_dry_run ? needs_dry_run(transfer.group, each)
+                                       : each.needs_snapshot());
          });
 }
 
@@ -43,7 +50,9 @@ void SnapshotSender::start_due(const cluster::Directory& directory) {
     const raft::Group& group = replicas_[id].group;
     for (const raft::FollowerProgress& follower : group.followers()) {
       const MemberNumber to = follower.node();
-      if (!follower.needs_snapshot() || !is_linked(follower) || to > directory.roles.size()) {
+      const bool is_dry_run = needs_dry_run(id, follower);
+      if (!(is_dry_run || follower.needs_snapshot()) || !is_linked(follower) ||
+          to > directory.roles.size()) {
         continue;
       }
       const bool has_data = id == cluster::cluster_log || !directory.roles[to - 1u].is_witness;
@@ -54,8 +63,12 @@ void SnapshotSender::start_due(const cluster::Directory& directory) {
         is_running = is_running || (each.to == to && each.group == id);
       }
       if (is_running || running >= transfers_max) continue;
-      Transfer& transfer = transfers_[++last_id_] = {
-          id, to, has_data, directory.supports(Feature::shared_payloads), now + chunk_timeout};
+      Transfer& transfer = transfers_[++last_id_] = {id,
+                                                     to,
+                                                     has_data,
+                                                     directory.supports(Feature::shared_payloads),
+                                                     now + chunk_timeout,
+                                                     is_dry_run};
       transfer.chunk.term = group.term();
       transfer.chunk.transfer = last_id_;
       replicas_.touch(id).work.when_idle.emplace_back([this, number = last_id_] { open(number); });
@@ -70,6 +83,7 @@ void SnapshotSender::open(std::uint64_t id) {
   Replica& replica = replicas_.touch(transfer.group);
   if (transfer.has_data) transfer.source = replica.machine.open_snapshot();
   if (transfer.has_data && !transfer.source) return void(transfers_.erase(found));
+  if (transfer.is_dry_run) return read(id);
   if (transfer.source && transfer.shares_payloads)
     transfer.source->share_payloads(settings_.shared_payload_min);
   transfer.chunk.position = replica.group.log().position_at(replica.applied());
@@ -102,9 +116,20 @@ void SnapshotSender::on_unreadable(const Transfer& transfer, const Error& error)
   end_where([id](const Transfer& each) { return each.group == id; });
 }
 
+// A finished transfer stays until the follower's next Raft message, which shows its effect.
+void SnapshotSender::await_follower(Transfer& transfer) {
+  transfer.source.reset();
+  transfer.deadline = host_.now() + 2 * settings_.raft.election_timeout;
+}
+
 void SnapshotSender::send(Transfer& transfer, Bytes data, bool is_last) {
   transfer.chunk.is_last = is_last;
   transfer.deadline = host_.now() + chunk_timeout;
+  if (transfer.is_dry_run) {
+    if (!is_last) return read(transfer.chunk.transfer);
+    outbox_.add(transfer.to, transfer.group, peer::Replaceable{transfer.chunk.term});
+    return await_follower(transfer);
+  }
   if (is_last) {  // The receiver reads the whole replica back before it answers.
     const std::uint64_t bytes =
         std::uint64_t{transfer.chunk.sequence} * settings_.snapshot_chunk_bytes;
@@ -134,9 +159,7 @@ void SnapshotSender::on(MemberNumber from, const peer::SnapshotAck& ack,
     return end_where([&](const Transfer& each) { return each.chunk.transfer == ack.transfer; });
   }
   if (!found->second.chunk.is_last) return read(ack.transfer);
-  // It stays until the follower has acknowledged the log, which is about to happen.
-  found->second.source.reset();
-  found->second.deadline = host_.now() + 2 * settings_.raft.election_timeout;
+  await_follower(found->second);
   tick(directory);
 }
 

@@ -3,6 +3,9 @@
 // SnapshotSender copies the groups that this node leads to the followers that cannot catch up from
 // the log. A transfer has one chunk in flight, so the receiver's disk sets its pace.
 //
+// A follower with a damaged copy first gets a dry run, which reads everything and sends no chunk.
+// It erases its copy only after that, because the leader's copy may be the worse one.
+//
 // No IO. Used on the replication thread. Owned by Replication. Bounded by transfers_max.
 #pragma once
 
@@ -39,16 +42,19 @@ class SnapshotSender {
     bool has_data = true;
     bool shares_payloads = false;
     Instant deadline;
+    bool is_dry_run = false;
     peer::SnapshotChunk chunk{};  // The latest one, without its data.
     std::shared_ptr<SnapshotSource> source{};
   };
 
   void start_due(const cluster::Directory& directory);
   bool is_linked(const raft::FollowerProgress& follower) const;
+  bool needs_dry_run(GroupId id, const raft::FollowerProgress& follower) const;
   bool is_wanted(const Transfer& transfer) const;
   void open(std::uint64_t id);
   void read(std::uint64_t id);
   void on_unreadable(const Transfer& transfer, const Error& error);
+  void await_follower(Transfer& transfer);
   void send(Transfer& transfer, Bytes data, bool is_last);
   void end_where(const std::function<bool(const Transfer&)>& ends);
 

@@ -40,7 +40,9 @@ std::vector<peer::Message> sample_messages() {
           peer::SharingChunk{{3, {2, 900}, sample_configuration(), 77, 1, true, "rows"},
                              {{"name", "bytes"}}},
           peer::Rests{{{256, {3, 900}}}},
-          peer::Beat{{{70'000, std::make_shared<const Bytes>("\1data")}}, "rows"}};
+          peer::Beat{{{70'000, std::make_shared<const Bytes>("\1data")}}, "rows"},
+          peer::Damaged{},
+          peer::Replaceable{3}};
 }
 
 // The first block of a replica that has one entry.

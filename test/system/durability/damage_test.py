@@ -6,8 +6,9 @@ import subprocess
 
 import pytest
 from cluster_actions import await_problem, lane_of, names_on, naru, number_of, run_naru
-from command_devices import send_command
+from command_devices import send_command, take_commands
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, Server, wait_until
+from raw_mqtt import V5, keep
 from replicated_cluster import ReplicatedCluster, await_settled, wipe
 from small_disk import SmallDisk
 from stored_reports import is_of_streams, send_reports, stored_numbers
@@ -21,13 +22,14 @@ def stopped(node):
     return node
 
 
-def flip_bit(node, suffix):
+def flip_bit(node, suffix, divisors=(3,)):
     """Stops the node, and damages an old record in a table or a blob file."""
     stopped(node)
     files = [each for each in node.data.glob(f"store/*.{suffix}") if is_of_streams(each)]
     path = max(files, key=lambda each: each.stat().st_size)
     data = bytearray(path.read_bytes())
-    data[len(data) // 3] ^= 1
+    for each in divisors:
+        data[len(data) // each] ^= 1
     path.write_bytes(data)
 
 
@@ -95,15 +97,26 @@ def test_a_repair_keeps_the_records_between_damaged_blob_files(start_broker):
     assert stored_numbers(node.start()) == [10, 11, 12]
 
 
-def test_a_repair_keeps_the_definitions_and_holds_the_commands(start_broker):
+def test_a_repair_keeps_the_definitions(start_broker):
     node = start_broker()
     naru(node, "stream", "set", "kept", "--retention", "30d")
-    send_command(node, "car", "unlock", guard={"condition": "speed = 0", "max_age_s": 60})
     repair = damage_and_repair(stopped(node), b"stream")
     assert repair.returncode == 0
-    await_problem(node.start(), "held")
-    assert node.api("PUT", "/v1/streams/kept", {})[0] == 200  # 201 would create it.
+    assert node.start().api("PUT", "/v1/streams/kept", {})[0] == 200  # 201 would create it.
     assert "API tokens" in repair.stderr
+
+
+@pytest.mark.parametrize("family", [b"stream", b"ledger"])
+def test_a_command_that_has_lost_a_row_is_not_sent(start_broker, join, family):
+    node = start_broker("downtime_counts always")  # So no start stores the command again.
+    take_commands(join(node, V5, "car", **keep(V5))).disconnect()
+    wait_until(lambda: node.is_disconnected("car"))
+    send_command(node, "car", "immobilize", guard={"condition": "speed = 0"})
+    assert damage_and_repair(stopped(node), family).returncode == 0
+    commands = node.start().get("/v1/devices/car/commands")["commands"]
+    assert [each["state"] for each in commands] == (["cancelled"] if family == b"stream" else [])
+    send_command(node, "car", "next")
+    assert join(node, V5, "car", **keep(V5)).take().topic.endswith("/next")
 
 
 def test_a_repair_keeps_the_rows_that_are_newer_than_the_damage(start_broker):
@@ -280,3 +293,23 @@ def test_the_last_copy_is_repaired_and_refills_the_others(found):
     lost.start()
     await_settled(nodes)
     assert len(stored_numbers(lost)) == len(REPORTS) - 1
+
+
+@pytest.mark.timeout(300)
+def test_no_damaged_copy_is_erased_for_a_worse_one(found):
+    cluster = ReplicatedCluster(3, "shards 1", DEFAULT_SECTIONS,
+                                own_lines=[VERIFYING, "", "cluster_witness true"])
+    nodes = better, worse, _ = found(cluster).nodes
+    await_settled(nodes)
+    fill(better, names_on(worse, "car")[0])
+    flip_bit(worse, "blob", (4, 5, 6))
+    flip_bit(better, "blob")
+    worse.start()
+    await_problem(better.start(), "--last-copy")
+    wait_until(lambda: "replica_damaged" in worse.log(10**7), 60)
+    better.terminate()
+    naru(better, "store", "repair", "--data", better.data, "--yes", "--last-copy")
+    better.start()
+    wait_until(lambda: not worse.status()["problems"], 60)
+    await_settled(nodes)
+    assert len(stored_numbers(worse)) == len(REPORTS) - 1
