@@ -78,7 +78,8 @@ Result<KeyTemplate> KeyTemplate::parse(std::string_view text) {
   return Error{Errc::invalid, "key template '" + Bytes{text} + "': " + fault.text};
 }
 
-KeyTemplate::Made KeyTemplate::make(const storage::MessageView& message) const {
+KeyTemplate::Made KeyTemplate::make(const storage::MessageView& message,
+                                    const TimeZone* zone) const {
   std::vector<JsonSpan> found(fields_.paths().size());
   Result<Bytes> repaired;
   if (!found.empty() && !scan_device_json(message.payload, fields_.paths(), found, repaired)) {
@@ -86,6 +87,7 @@ KeyTemplate::Made KeyTemplate::make(const storage::MessageView& message) const {
   }
   Texts texts;
   Scope scope{message, found, texts};
+  scope.zone = zone;
   return make(scope);
 }
 
@@ -103,6 +105,7 @@ KeyTemplate::Made KeyTemplate::make(Scope& scope) const {
       return {{}, StreamNote::key_missing, Bytes{expression.text()}};
     }
     append_plain(made.key, value);
+    made.is_number = parts_.size() == 1 && value.is_number();
   }
   if (made.key.empty() && is_client_ && scope.message.sender.empty()) {
     made.key = scope.message.topic.substr(0, key_size_max);

@@ -30,10 +30,11 @@ class KeyTemplate {
   struct Made {
     Bytes key;
     StreamNote note = StreamNote::none;
-    Bytes note_text;  // Which part could not be filled.
+    Bytes note_text;         // Which part could not be filled.
+    bool is_number = false;  // Set if the template is one expression, and its value a number.
   };
   // For a message with a payload of JSON, or with one that the template does not ask for.
-  Made make(const storage::MessageView& message) const;
+  Made make(const storage::MessageView& message, const TimeZone* zone = nullptr) const;
   // With the payload's fields read already. REQUIRES: they begin with those of fields().
   Made make(Scope& scope) const;
   const FieldList& fields() const { return fields_; }

@@ -124,6 +124,7 @@ Bytes Rule::device_of(const MessageView& message, const LookupTable* table) cons
       !found.empty() && decoded.decompress(input.compression) && read(decoded, found);
   Texts texts;
   Scope scope{decoded.message(), found, texts, table};
+  scope.zone = &input.zone;
   if (table != nullptr) join.find_row(scope, is_scanned ? decoded.json() : BytesView{});
   KeyTemplate::Made made = key.make(scope);
   return made.note == StreamNote::none ? std::move(made.key) : Bytes{message.sender};

@@ -172,15 +172,15 @@ Bytes SinkFormat::csv_line(SinkPlace place, const SinkRecord& record) const {
   add_number(line, view.stamp.epoch);
   add_number(line, view.stamp.publish);
   add_name(line, view.topic, text_);
-  add_payload(line, view);
+  add_payload(line, record);
   return line + "\n";
 }
 
 // What does not fit into its columns stands whole behind them.
-void SinkFormat::add_payload(Bytes& line, const storage::MessageView& message) const {
-  const BytesView payload = message.payload;
+void SinkFormat::add_payload(Bytes& line, const SinkRecord& record) const {
+  const BytesView payload = record.message->view().payload;
   if (!columns_.empty()) {
-    if (add_columns(line, message)) return void(line += ",,");
+    if (add_columns(line, record)) return void(line += ",,");
     line.append(columns_.size(), ',');
   }
   if (!is_text(payload)) {
@@ -195,12 +195,14 @@ void SinkFormat::add_payload(Bytes& line, const storage::MessageView& message) c
   line.push_back(',');
 }
 
-bool SinkFormat::add_columns(Bytes& line, const storage::MessageView& message) const {
+bool SinkFormat::add_columns(Bytes& line, const SinkRecord& record) const {
+  const storage::MessageView& message = record.message->view();
   std::vector<JsonSpan> found(fields_.paths().size());
   Result<Bytes> repaired;
   if (!scan_device_json(message.payload, fields_.paths(), found, repaired)) return false;
   Texts texts;
   Scope scope{message, found, texts};
+  scope.zone = record.zone.get();
   const Bytes made = columns_.make(scope);
   if (scope.fault) return false;
   JsonWalk::Entry cell;

@@ -61,8 +61,8 @@ class SinkFormat {
 
  private:
   Bytes csv_line(SinkPlace place, const SinkRecord& record) const;
-  void add_payload(Bytes& line, const storage::MessageView& message) const;
-  bool add_columns(Bytes& line, const storage::MessageView& message) const;
+  void add_payload(Bytes& line, const SinkRecord& record) const;
+  bool add_columns(Bytes& line, const SinkRecord& record) const;
 
   Kind kind_ = Kind::ndjson;
   CsvText text_ = CsvText::safe;

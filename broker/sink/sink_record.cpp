@@ -56,9 +56,11 @@ SinkParcel parcel_of(const std::vector<SinkRecord>& records) {
   return parcel;
 }
 
-std::vector<SinkRecord> SinkRecords::of(const storage::StreamRow& row) const {
+std::vector<SinkRecord> SinkRecords::of(const storage::StreamRow& row,
+                                        const RecordZones& zones) const {
   std::vector<SinkRecord> records;
-  for (const storage::StreamRow& each : expand(row)) add(each, records);
+  const RecordZones::Zone zone = zones.find(row);
+  for (const storage::StreamRow& each : expand(row)) add(each, zone, records);
   for (std::size_t i = 0; i < records.size(); ++i) {
     records[i].part = static_cast<std::uint32_t>(i + 1);
     records[i].parts = static_cast<std::uint32_t>(records.size());
@@ -66,14 +68,16 @@ std::vector<SinkRecord> SinkRecords::of(const storage::StreamRow& row) const {
   return records;
 }
 
-void SinkRecords::add(const storage::StreamRow& row, std::vector<SinkRecord>& records) const {
+void SinkRecords::add(const storage::StreamRow& row, const RecordZones::Zone& zone,
+                      std::vector<SinkRecord>& records) const {
   storage::MessageRef message = row.message ? storage::Message::decode(*row.message) : nullptr;
   if (!message) return;
   SinkRecord& record = records.emplace_back();
   record.key = row.key;
   record.sequence = row.sequence;
+  record.zone = zone;
   if (topic_) {
-    KeyTemplate::Made made = topic_->make(message->view());
+    KeyTemplate::Made made = topic_->make(message->view(), zone.get());
     if (made.note == StreamNote::none) {
       record.topic = std::move(made.key);
     } else {
@@ -81,7 +85,7 @@ void SinkRecords::add(const storage::StreamRow& row, std::vector<SinkRecord>& re
     }
   }
   for (const SinkHeader& header : headers_) {
-    KeyTemplate::Made made = header.value.make(message->view());
+    KeyTemplate::Made made = header.value.make(message->view(), zone.get());
     if (made.note == StreamNote::none) record.headers.emplace_back(header.name, made.key);
   }
   record.message = std::move(message);

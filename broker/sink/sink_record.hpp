@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/rules/rule.hpp"
+#include "broker/rules/record_zones.hpp"
 #include "broker/sink/sink_feed.hpp"
 #include "storage/tables/message.hpp"
 #include "storage/tables/stream_records.hpp"
@@ -38,6 +38,7 @@ struct SinkRecord {
   Bytes topic{};                      // By the template; empty where the target has none.
   Bytes fault{};                      // Why there is none.
   std::vector<std::pair<Bytes, Bytes>> headers{};  // Name and value.
+  RecordZones::Zone zone{};                        // Of the times in the payload that state none.
 };
 
 // Of those that one record of the stream has become.
@@ -50,10 +51,11 @@ class SinkRecords {
 
   // Of an envelope a record for each part (expansion.hpp). Empty where its message is not one that
   // this release can read.
-  std::vector<SinkRecord> of(const storage::StreamRow& row) const;
+  std::vector<SinkRecord> of(const storage::StreamRow& row, const RecordZones& zones = {}) const;
 
  private:
-  void add(const storage::StreamRow& row, std::vector<SinkRecord>& records) const;
+  void add(const storage::StreamRow& row, const RecordZones::Zone& zone,
+           std::vector<SinkRecord>& records) const;
 
   std::optional<KeyTemplate> topic_;
   std::vector<SinkHeader> headers_;

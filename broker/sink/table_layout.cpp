@@ -65,11 +65,11 @@ bool append_whole_number(Bytes& out, std::optional<double> number, double least,
 }
 
 // Returns false, and appends nothing, if the value does not fit the type.
-bool append_typed_cell(Bytes& out, const JsonSpan& span, ColumnType type, Texts& texts) {
+bool append_typed_cell(Bytes& out, const JsonSpan& span, ColumnType type, const Scope& scope) {
   constexpr double exact_max = 9'007'199'254'740'991;  // Of integers in a double.
   constexpr double year_1 = -62'135'596'800'000, year_9999 = 253'402'300'799'999;
   if (span.kind == JsonSpan::Kind::null) return true;
-  const Value value = value_of(span, texts);
+  const Value value = value_of(span, scope.texts);
   switch (type) {
     case ColumnType::string:
       if (span.kind == JsonSpan::Kind::text) break;
@@ -85,7 +85,7 @@ bool append_typed_cell(Bytes& out, const JsonSpan& span, ColumnType type, Texts&
       if (value.kind != Value::Kind::boolean) return false;
       break;
     case ColumnType::timestamp: {
-      const std::optional<double> millis = unix_millis_of(value);
+      const std::optional<double> millis = unix_millis_of(value, scope.local_time());
       return millis && append_whole_number(out, std::round(*millis), year_1, year_9999);
     }
     case ColumnType::json: break;
@@ -194,7 +194,7 @@ void TableLayout::append_row(Bytes& out, SinkPlace place, const SinkRecord& reco
   number(view.stamp.epoch);
   number(view.stamp.publish);
   string(view.topic);
-  if (!selection_.empty() && append_selected(out, view)) {
+  if (!selection_.empty() && append_selected(out, record)) {
     out.push_back('\t');
   } else {
     append_payload_cells(out, view.payload);
@@ -202,11 +202,13 @@ void TableLayout::append_row(Bytes& out, SinkPlace place, const SinkRecord& reco
   out.push_back('\n');
 }
 
-bool TableLayout::append_selected(Bytes& out, const storage::MessageView& message) const {
+bool TableLayout::append_selected(Bytes& out, const SinkRecord& record) const {
+  const storage::MessageView& message = record.message->view();
   std::vector<JsonSpan> found(fields_.paths().size());
   Result<Bytes> repaired;
   Texts texts;
   Scope scope{message, found, texts};
+  scope.zone = record.zone.get();
   const bool is_readable = scan_device_json(message.payload, fields_.paths(), found, repaired);
   const Bytes values = is_readable ? selection_.make(scope) : Bytes{};
   if (!is_readable || scope.fault) {
@@ -217,7 +219,7 @@ bool TableLayout::append_selected(Bytes& out, const storage::MessageView& messag
   JsonWalk::Entry member;
   std::size_t column = leading_columns;
   for (JsonWalk walk{values}; walk.next(member); out.push_back('\t')) {
-    if (!append_typed_cell(out, member.value, columns_[column++].type, texts)) fits = false;
+    if (!append_typed_cell(out, member.value, columns_[column++].type, scope)) fits = false;
   }
   return fits;
 }

@@ -49,7 +49,7 @@ class TableLayout {
 
  private:
   // Returns false if the payload or one of its values does not fit.
-  bool append_selected(Bytes& out, const storage::MessageView& message) const;
+  bool append_selected(Bytes& out, const SinkRecord& record) const;
 
   std::vector<TableColumn> columns_;
   Selection selection_;

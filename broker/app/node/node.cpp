@@ -377,6 +377,7 @@ void Node::serve_cluster(const Recovered& recovered) {
 Result<void> Node::start_pipeline() {
   auto step = bridges_.start(config_, store_, clock_, membership_.cluster != nullptr);
   SinkNode node{store_.node.node, membership_.replication != nullptr};
+  node.rules = [this] { return rules_.snapshot(); };
   node.erasure_serial = [this] { return store_.erasures.index.serial(); };
   if (membership_.cluster) {
     node.is_member = [this](std::string_view id) {

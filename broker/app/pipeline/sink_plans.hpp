@@ -17,6 +17,7 @@ struct SinkNode {
   // Empty on a single node.
   std::function<bool(std::string_view id)> is_member{};
   std::function<std::uint64_t()> erasure_serial{};  // See SinkHost.
+  std::function<RuleSnapshot()> rules{};
 };
 
 // REQUIRES: the configuration has no faults.

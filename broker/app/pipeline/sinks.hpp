@@ -42,6 +42,7 @@ class Sinks final : public SinkHost {
   // ---- SinkHost ----
   Instant now() const override { return clock_.now(); }
   const storage::KvStore& store() const override { return *store_; }
+  RuleSnapshot rules() const override { return node_.rules(); }
   std::uint64_t erasure_serial() const override { return node_.erasure_serial(); }
   void look_at_lanes(const SinkIdentity& sink,
                      std::function<void(std::vector<SinkLane>)> then) override;

@@ -147,7 +147,8 @@ ErasureMatch ErasureMatcher::match_times(BytesView stream, const storage::Stream
   if (is_dated_by_rule && !(is_as_sent && samples.empty())) return ErasureMatch::none;
   storage::MessageView plain;
   if (!storage::decode_message(*record.message, plain)) return ErasureMatch::doubtful;
-  return match_report_times(scope_, plain.payload);
+  const auto arrival = static_cast<std::int64_t>(message.stamp.received_at);
+  return match_report_times(scope_, plain.payload, {reader.zones().find(record).get(), arrival});
 }
 
 ErasureMatch ErasureMatcher::match_record(BytesView stream, const storage::StreamRow& row,

@@ -9,11 +9,11 @@ namespace naru::broker {
 namespace {
 
 // Returns 0 unless the value is a date. A smaller number is a counter or a measurement.
-WallMillis stated_date(const JsonSpan& value) {
+WallMillis stated_date(const JsonSpan& value, const LocalTime& local = {}) {
   constexpr double year_2000 = 946'684'800'000, year_3000 = 32'503'680'000'000;
   if (value.kind != JsonSpan::Kind::number && value.kind != JsonSpan::Kind::text) return 0;
   Texts texts;
-  const double time = unix_millis_of(value_of(value, texts)).value_or(0);
+  const double time = unix_millis_of(value_of(value, texts), local).value_or(0);
   return time >= year_2000 && time < year_3000 ? static_cast<WallMillis>(time) : 0;
 }
 
@@ -26,9 +26,9 @@ bool is_sample_time_name(BytesView quoted) {
 // `dates_sample` is set if the value has the name of a sample's time.
 // NOLINTNEXTLINE(misc-no-recursion): scan_json() has bounded the depth.
 ErasureMatch match_json_value(const storage::ErasureScope& scope, const JsonSpan& value,
-                              bool dates_sample) {
+                              bool dates_sample, const LocalTime& local) {
   if (value.kind != JsonSpan::Kind::array && value.kind != JsonSpan::Kind::object) {
-    const WallMillis time = stated_date(value);
+    const WallMillis time = stated_date(value, local);
     if (time == 0 || !scope.contains(time)) return ErasureMatch::none;
     return dates_sample ? ErasureMatch::covered : ErasureMatch::doubtful;
   }
@@ -36,7 +36,7 @@ ErasureMatch match_json_value(const storage::ErasureScope& scope, const JsonSpan
   JsonWalk walk{value.raw};
   for (JsonWalk::Entry entry; walk.next(entry);) {
     const ErasureMatch match =
-        match_json_value(scope, entry.value, is_sample_time_name(entry.name));
+        match_json_value(scope, entry.value, is_sample_time_name(entry.name), local);
     if (match == ErasureMatch::covered) return match;
     if (match == ErasureMatch::doubtful) result = match;
   }
@@ -45,11 +45,12 @@ ErasureMatch match_json_value(const storage::ErasureScope& scope, const JsonSpan
 
 }  // namespace
 
-ErasureMatch match_report_times(const storage::ErasureScope& scope, BytesView payload) {
+ErasureMatch match_report_times(const storage::ErasureScope& scope, BytesView payload,
+                                const LocalTime& local) {
   const std::array<JsonPath, 1> whole{};
   std::array<JsonSpan, 1> found{};
   if (!scan_json(payload, whole, found)) return ErasureMatch::doubtful;
-  return match_json_value(scope, found[0], false);
+  return match_json_value(scope, found[0], false, local);
 }
 
 ErasureMatch match_event_times(const storage::ErasureScope& scope, BytesView payload) {

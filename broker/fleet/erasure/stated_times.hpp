@@ -11,7 +11,8 @@ namespace naru::broker {
 
 // A time of the range covers a report if it has a name such as `ts` or `at`, at any depth. Any
 // other time of the range is doubtful, and so is a payload that is not JSON.
-ErasureMatch match_report_times(const storage::ErasureScope& scope, BytesView payload);
+ErasureMatch match_report_times(const storage::ErasureScope& scope, BytesView payload,
+                                const LocalTime& local = {});
 
 // For one of the broker's events that carries no MeasurementTimes. It is doubtful if it quotes
 // reported values, because those can be older than the event.

@@ -52,10 +52,9 @@ WallMillis time_in_field(const StateLeaves& values, BytesView name, const LocalT
              : Evidence::of_stated_time(time, static_cast<WallMillis>(local.near)).measured_at;
 }
 
-WallMillis guess_time(const StateLeaves& values, WallMillis received_at) {
+WallMillis guess_time(const StateLeaves& values, const LocalTime& local) {
   for (const BytesView name : usual_time_names) {
-    const WallMillis time =
-        time_in_field(values, name, {nullptr, static_cast<std::int64_t>(received_at)});
+    const WallMillis time = time_in_field(values, name, local);
     if (time != 0) return time;
   }
   return 0;
@@ -81,7 +80,8 @@ void add_unselected(BytesView payload, std::vector<TimedSample>& samples) {
 
 }  // namespace
 
-SampleReader::SampleReader(const RuleSnapshot& rules, BytesView stream, Mode mode) : mode_(mode) {
+SampleReader::SampleReader(const RuleSnapshot& rules, BytesView stream, Mode mode)
+    : zones_(rules, stream), mode_(mode) {
   if (!rules.rules) return;
   const RuleSet& all = *rules.rules;
   for (const Rule& rule : all) {
@@ -124,7 +124,7 @@ bool SampleReader::replay(const StateRule& state, BytesView key,
 }
 
 // The part may still have the fields from which a state rule takes the time and the position.
-TimedSample SampleReader::read_part(const Writer* writer, const storage::MessageView& part) {
+TimedSample SampleReader::read_part(const Writer* writer, const storage::MessageView& part) const {
   DecodedPayload decoded{part};
   if (writer != nullptr && !writer->rule.converts_to_json() &&
       !decoded.convert(writer->rule.payload, writer->rule.input))
@@ -139,7 +139,8 @@ TimedSample SampleReader::read_part(const Writer* writer, const storage::Message
     if (!scan_json(decoded.json(), paths, found)) break;
     Texts texts;
     Scope scope{part, found, texts, table.get()};
-    scope.zone = &rule.input.zone;
+    // The `where` may have left this message to a rule with another zone.
+    scope.zone = rule.where ? zones_.find_for_state(part).get() : &rule.input.zone;
     Bytes position = "{}";
     report.add_position(scope, position);
     std::ranges::move(leaves_of_object(position), std::back_inserter(sample.values));
@@ -180,10 +181,12 @@ std::vector<TimedSample> SampleReader::read(const storage::StreamRow& row) const
   }
   std::erase_if(samples, [](const TimedSample& each) { return each.values.empty(); });
   const WallMillis by_gateway = mqtt::gateway_time(message.properties, message.stamp.received_at);
+  const LocalTime local{zones_.find(row).get(),
+                        static_cast<std::int64_t>(message.stamp.received_at)};
   for (TimedSample& each : samples) {
     sort_by_path(each.values);
     if ((each.at == 0 || each.at == by_gateway) && mode_ == Mode::history)
-      each.at = guess_time(each.values, message.stamp.received_at);
+      each.at = guess_time(each.values, local);
     each.is_device_time = each.at != 0 && each.at != by_gateway && !message.is_will();
     if (each.at == 0) each.at = by_gateway;
     // A will states the time of its CONNECT.

@@ -11,7 +11,7 @@
 #include <array>
 
 #include "broker/fleet/device/state_section.hpp"
-#include "broker/rules/rule_snapshot.hpp"
+#include "broker/rules/record_zones.hpp"
 
 namespace naru::broker {
 
@@ -36,6 +36,7 @@ class SampleReader {
   // Returns the samples, oldest first. Returns none for a record that is not an object, a dead
   // letter, or a copy that was redriven to a sink.
   std::vector<TimedSample> read(const storage::StreamRow& row) const;
+  const RecordZones& zones() const { return zones_; }
 
  private:
   struct StateRule {
@@ -51,9 +52,10 @@ class SampleReader {
   // Returns false if the rule does not take the message for this key.
   static bool replay(const StateRule& state, BytesView key, const storage::MessageView& message,
                      std::vector<TimedSample>& samples);
-  static TimedSample read_part(const Writer* writer, const storage::MessageView& part);
+  TimedSample read_part(const Writer* writer, const storage::MessageView& part) const;
 
   std::vector<Writer> writers_;
+  RecordZones zones_;
   Mode mode_;
 };
 

@@ -180,6 +180,7 @@ bool SinkLink::read_ahead(LaneId lane) {
 void SinkLink::perform(SinkCore::Look) {
   host_.look_at_lanes(plan_.identity, [this](std::vector<SinkLane> lanes) {
     asio::post(context_, [this, lanes = std::move(lanes)]() mutable {
+      zones_ = {host_.rules(), plan_.identity.stream};
       filter_.on_lanes(lanes);
       if (fence_) fence_->screen(lanes);
       core_.on_looked(lanes, host_.now());
@@ -201,7 +202,7 @@ void SinkLink::pass_samples(const SinkLane& lane) {
   const std::uint64_t from = end - std::min(records_max, end - lane.first);
   std::size_t bytes = 0;
   const auto pass = [&](std::uint64_t offset, const storage::StreamRow& row) {
-    for (const SinkRecord& each : plan_.records.of(row)) {
+    for (const SinkRecord& each : plan_.records.of(row, zones_)) {
       bytes += each.message->encoded().size();
       if (bytes <= bytes_max) target_->on_sample({lane.lane, offset}, each);
     }
@@ -228,7 +229,7 @@ void SinkLink::perform(const SinkCore::Read& read) {
     storage::StreamRow row;
     std::vector<SinkRecord> records;
     if (storage::decode_row(at->value(), row) && filter_.should_send(place, row))
-      records = plan_.records.of(row);
+      records = plan_.records.of(row, zones_);
     if (!core_.take(place, parcel_of(records), host_.now())) break;
     for (const SinkRecord& each : records) target_->send(place, each);
   }

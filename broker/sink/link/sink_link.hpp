@@ -43,6 +43,7 @@ class SinkHost {
   virtual ~SinkHost() = default;
   virtual Instant now() const = 0;
   virtual const storage::KvStore& store() const = 0;
+  virtual RuleSnapshot rules() const = 0;
   // Rises with each erasure, once store() no longer returns its records.
   virtual std::uint64_t erasure_serial() const = 0;
   // `then` is called once, on a thread of the host's.
@@ -127,6 +128,7 @@ class SinkLink final : public SinkTargetOwner {
   bool stopping_ = false;
   SinkCore core_;
   ResendFilter filter_{plan_.identity.stream, plan_.identity.name};
+  RecordZones zones_;  // Renewed with each Look, so the rules are not older than a record.
   LetterLog letters_;
   std::unique_ptr<SinkTarget> target_;
   std::optional<WriterFence> fence_;

@@ -179,7 +179,7 @@ class OpenSearch final : public SinkService {
 
   Result<void> encode(SinkPlace place, const SinkRecord& record, Bytes& out) const override {
     const storage::MessageView& message = record.message->view();
-    const Result<Bytes> index = index_of(message);
+    const Result<Bytes> index = index_of(record);
     if (!index) return index.error();
     append_json_string(out += bulk_action_start, *index);
     out.append(R"(,"_id":")").append(record_id(stream_, place, record));
@@ -389,8 +389,10 @@ class OpenSearch final : public SinkService {
     return attempt;
   }
 
-  Result<Bytes> index_of(const storage::MessageView& message) const {
-    const KeyTemplate::Made made = index_ ? index_->make(message) : KeyTemplate::Made{};
+  Result<Bytes> index_of(const SinkRecord& record) const {
+    const storage::MessageView& message = record.message->view();
+    const KeyTemplate::Made made =
+        index_ ? index_->make(message, record.zone.get()) : KeyTemplate::Made{};
     if (made.note != StreamNote::none) {
       return Error{Errc::invalid, "no index: " + Bytes{name(made.note)} + ", " + made.note_text};
     }

@@ -31,13 +31,12 @@ bool flatten_fields(BytesView object, const Bytes& prefix, SeriesPoint& point) {
   return true;
 }
 
-std::optional<WallMillis> parse_point_time(BytesView text) {
+std::optional<WallMillis> parse_point_time(const KeyTemplate::Made& made, const LocalTime& local) {
   constexpr double millis_max = 9e12;  // InfluxDB's nanoseconds overflow in the year 2262.
   Texts texts;
-  const bool is_number =
-      is_json(text) && kind_of_json(text.front()) == JsonSpan::Kind::number && trim(text) == text;
-  const auto millis =
-      unix_millis_of(is_number ? value_of({JsonSpan::Kind::number, text}, texts) : Value::of(text));
+  const BytesView text = made.key;
+  const auto millis = unix_millis_of(
+      made.is_number ? value_of({JsonSpan::Kind::number, text}, texts) : Value::of(text), local);
   if (!millis || *millis < 1 || *millis > millis_max) return std::nullopt;
   return static_cast<WallMillis>(std::llround(*millis));
 }
@@ -105,9 +104,12 @@ Result<void> PointLayout::make(const SinkRecord& record, SeriesPoint& point) con
     return Error{Errc::invalid, "the payload is not JSON"};
   }
   Texts texts;
+  Scope scope{message, found, texts};
+  scope.zone = record.zone.get();
   const auto fill = [&](const Slot& slot) {
-    Scope scope{message, std::span{found}.subspan(slot.first_path), texts};
-    return slot.text.make(scope);
+    Scope own = scope;
+    own.fields = scope.fields.subspan(slot.first_path);
+    return slot.text.make(own);
   };
   KeyTemplate::Made name = name_ ? fill(*name_) : KeyTemplate::Made{};
   if (name.key.empty()) return Error{Errc::invalid, "the series has no name: " + name.note_text};
@@ -122,10 +124,9 @@ Result<void> PointLayout::make(const SinkRecord& record, SeriesPoint& point) con
     }
   }
   if (const auto made = time_ ? fill(*time_) : KeyTemplate::Made{}; !made.key.empty()) {
-    point.time = parse_point_time(made.key);
+    point.time = parse_point_time(made, scope.local_time());
     if (!point.time) return Error{Errc::invalid, "time is not a Unix or ISO 8601 time after 1970"};
   }
-  Scope scope{message, found, texts};
   point.selected = selection_.make(scope);
   if (scope.fault) return Error{Errc::invalid, "fields: " + *scope.fault};
   constexpr std::size_t usual_fields = 16;
