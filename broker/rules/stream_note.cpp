@@ -42,6 +42,7 @@ Bytes text_of(BytesView rule, const SplitNote& note) {
 
 SplitNote parse_split_note(StreamNote note, BytesView note_text) {
   SplitNote parsed{parse_note_text(note_text).text};
+  if (note == StreamNote::redriven) return {parse_note_text(parsed.split).source};
   if (note != StreamNote::paced) return parsed;
   const char* const end = parsed.split.data() + parsed.split.size();
   const char* const stop = std::from_chars(parsed.split.data(), end, parsed.every).ptr;

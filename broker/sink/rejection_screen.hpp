@@ -29,6 +29,7 @@ struct SinkRejection {
   SinkPlace place;
   Refusal refusal = Refusal::unfit;
   Bytes text;
+  PartList parts{};  // The rejected ones. Set when SinkCore asks for the dead letter.
 };
 
 class RejectionScreen {

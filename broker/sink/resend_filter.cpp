@@ -58,8 +58,11 @@ Result<bool> ResendFilter::search_step(const storage::KvStore& store, LaneId lan
     if (note != StreamNote::redriven || !is_for_sink(note, row.note_text, sink_)) return;
     const std::optional<Identity> identity = identify(row);
     if (!identity || copies_ >= copies_max) return;
-    search.copies.emplace(*identity, Copy{offset});
-    ++copies_;
+    PartList parts = parts_of(row);
+    if (parts.empty()) parts.push_back(0);
+    for (const std::uint32_t part : parts)
+      search.copies.emplace(Piece{*identity, part}, Copy{offset});
+    copies_ += parts.size();
   };
   const auto reached =
       storage::scan_stream_step(store, {lane, stream_, search.next}, search.end, collect);
@@ -68,18 +71,42 @@ Result<bool> ResendFilter::search_step(const storage::KvStore& store, LaneId lan
   return search.next == search.end;
 }
 
-bool ResendFilter::should_send(SinkPlace place, const storage::StreamRow& row) {
-  if (!is_for_sink(static_cast<StreamNote>(row.note), row.note_text, sink_)) return false;
-  const auto lane = lanes_.find(place.lane);
-  if (lane == lanes_.end() || lane->second.copies.empty()) return true;
-  const std::optional<Identity> identity = identify(row);
-  if (!identity) return true;
-  for (auto [each, end] = lane->second.copies.equal_range(*identity); each != end; ++each) {
+std::optional<ResendFilter::Identity> ResendFilter::identify_in(
+    LaneId lane, const storage::StreamRow& row) const {
+  const auto found = lanes_.find(lane);
+  return found == lanes_.end() || found->second.copies.empty() ? std::nullopt : identify(row);
+}
+
+PartList ResendFilter::parts_of(const storage::StreamRow& row) const {
+  const auto note = static_cast<StreamNote>(row.note);
+  if (note != StreamNote::redriven || keeps_records_whole_) return {};
+  return parse_part_list(note, row.note_text);
+}
+
+bool ResendFilter::claim_copy(SinkPlace place, const Piece& piece) {
+  for (auto [each, end] = lanes_.at(place.lane).copies.equal_range(piece); each != end; ++each) {
     Copy& copy = each->second;
     if (copy.offset > place.offset && copy.replaces == 0) copy.replaces = place.offset;
-    if (copy.replaces == place.offset) return false;
+    if (copy.replaces == place.offset) return true;
   }
-  return true;
+  return false;
+}
+
+bool ResendFilter::should_send(SinkPlace place, const storage::StreamRow& row) {
+  if (!is_for_sink(static_cast<StreamNote>(row.note), row.note_text, sink_)) return false;
+  const std::optional<Identity> identity = identify_in(place.lane, row);
+  return !identity || !claim_copy(place, {*identity, 0});
+}
+
+void ResendFilter::select_parts(SinkPlace place, const storage::StreamRow& row,
+                                std::vector<SinkRecord>& parts) {
+  if (parts.size() < 2) return;
+  const PartList own = parts_of(row);
+  const std::optional<Identity> identity = identify_in(place.lane, row);
+  std::erase_if(parts, [&](const SinkRecord& each) {
+    if (!own.empty() && !std::ranges::binary_search(own, each.part)) return true;
+    return identity && claim_copy(place, {*identity, each.part});
+  });
 }
 
 }  // namespace naru::broker

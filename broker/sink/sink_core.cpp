@@ -265,7 +265,7 @@ void SinkCore::on_refused(SinkPlace place, Refusal refusal, BytesView why, Insta
   const bool buries =
       refusal == Refusal::homeless ? settings_.buries_homeless : settings_.buries_unfit;
   if (is_certain && buries) {
-    if (feed->second.bury(place.offset)) {
+    if (feed->second.reject(place)) {
       // Other targets find a bad record without the help of single records.
       const bool spoils_batches =
           refusal == Refusal::together || (refusal == Refusal::unfit && settings_.is_atomic);
@@ -381,11 +381,24 @@ std::optional<SinkCore::Action> SinkCore::next_commit(Instant now) {
   return commit;
 }
 
+// A dead letter names the rejected parts, so it waits until all parts of its record are answered.
+// The dead letters of a lane keep their order.
 std::optional<SinkCore::Action> SinkCore::next_burial() {
-  if (burials_.empty()) return std::nullopt;
-  Bury bury = std::move(burials_.front());
-  burials_.pop_front();
-  return bury;
+  std::bitset<cluster::lane_count> waiting;
+  for (auto each = burials_.begin(); each != burials_.end(); ++each) {
+    const SinkPlace place = each->place;
+    if (waiting.test(place.lane)) continue;
+    const auto feed = feeds_.find(place.lane);
+    const bool is_pending = feed != feeds_.end() && feed->second.is_under_way(place.offset);
+    if (auto parts = is_pending ? feed->second.bury(place.offset) : PartList{}) {
+      Bury bury = std::move(*each);
+      bury.parts = std::move(*parts);
+      burials_.erase(each);
+      return bury;
+    }
+    waiting.set(place.lane);
+  }
+  return std::nullopt;
 }
 
 std::optional<SinkCore::Action> SinkCore::next_of_target(Instant now) {

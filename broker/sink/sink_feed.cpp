@@ -95,12 +95,21 @@ bool SinkFeed::arrive(std::uint64_t offset) {
   return true;
 }
 
-bool SinkFeed::bury(std::uint64_t offset) {
-  Row* const row = find(offset);
-  if (row == nullptr || row->buried) return false;
-  row->buried = true;
+bool SinkFeed::reject(SinkPlace place) {
+  Row* const row = find(place.offset);
+  if (row == nullptr) return false;
+  row->rejected.push_back(place.part);
+  if (row->rejected.size() > 1) return false;
   ++row->parts_left;
   return true;
+}
+
+std::optional<PartList> SinkFeed::bury(std::uint64_t offset) {
+  Row& row = rows_.at(static_cast<std::size_t>(offset - base_));
+  if (row.parts_left > 1) return std::nullopt;
+  row.buried = true;
+  std::ranges::sort(row.rejected);
+  return row.rejected;
 }
 
 bool SinkFeed::is_buried(std::uint64_t offset) const {

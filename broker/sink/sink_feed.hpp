@@ -13,6 +13,7 @@
 #include <optional>
 #include <vector>
 
+#include "broker/rules/part_list.hpp"
 #include "broker/stream/offset_gaps.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/clock.hpp"
@@ -33,7 +34,11 @@ struct SinkPlace {
   LaneId lane = 0;
   std::uint64_t offset = 0;
   RewindId rewind = 0;
+  std::uint32_t part = 0;  // Set in the places that a target gets with a record, and reports back.
   bool operator==(const SinkPlace&) const = default;
+  bool is_same_record(const SinkPlace& other) const {
+    return lane == other.lane && offset == other.offset && rewind == other.rewind;
+  }
 };
 
 // In a replicated cluster, the producer that may send a lane's records exactly once.
@@ -95,9 +100,12 @@ class SinkFeed {
 
   // One part of a record has arrived. False: it is not under way.
   bool arrive(std::uint64_t offset);
-  // It has one part more, of which arrive() will be told: the dead letter. False: it has it
-  // already.
-  bool bury(std::uint64_t offset);
+  // Notes a rejected part. Returns true for a record's first one: the record then waits for one
+  // more arrive(), that of its dead letter.
+  bool reject(SinkPlace place);
+  // Returns the rejected parts for the dead letter, or nothing while the target has yet to answer a
+  // part. REQUIRES: is_under_way(offset).
+  std::optional<PartList> bury(std::uint64_t offset);
   bool is_buried(std::uint64_t offset) const;
   void commit(std::uint64_t offset);
   void go_back();                         // To `done`: what is behind it will be sent again.
@@ -130,7 +138,8 @@ class SinkFeed {
   struct Row {
     SinkParcel parcel;
     std::uint32_t parts_left = 0;
-    bool buried = false;
+    bool buried = false;  // Set when bury() has returned the parts.
+    PartList rejected{};
   };
   Row* find(std::uint64_t offset);
   const Row* find(std::uint64_t offset) const;

@@ -26,6 +26,9 @@ struct SinkSettings {
   bool screens_rejections = true;
   // Set if a target that keeps retrying is not replaced, because a new one forms other batches.
   bool keeps_requests = false;
+  // Set if the target can store only whole records. It gets all parts of a redriven copy, even if
+  // an earlier target of this sink has accepted some.
+  bool keeps_records_whole = false;
 };
 
 // Why a target does not take a record.

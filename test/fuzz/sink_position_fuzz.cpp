@@ -1,10 +1,12 @@
 // test/fuzz/sink_position_fuzz.cpp
 //
 // Whatever a lane or a target has stored as a sink's position reads back the same once rewritten.
+// So do the parts that a dead letter names.
 
 #include <cstddef>
 #include <cstdint>
 
+#include "broker/rules/part_list.hpp"
 #include "broker/sink/delivery_mark.hpp"
 #include "broker/sink/sink_marks.hpp"
 #include "broker/sink/sink_position.hpp"
@@ -29,6 +31,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   if (const auto mark = DeliveryMark::parse(text))
     NARU_CHECK(DeliveryMark::parse(mark->text()) == mark);
+
+  const PartList parts = parse_part_list(StreamNote::refused, text);
+  naru::Bytes copy = "sink main: samples";
+  append_part_list(copy, parts);
+  NARU_CHECK(parse_part_list(StreamNote::redriven, copy) == parts);
+  NARU_CHECK(split_of(StreamNote::redriven, copy) == "samples");
 
   naru::Bytes cursor{take_until(text, '\n')};
   const naru::Bytes rewind{text};

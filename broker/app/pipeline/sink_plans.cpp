@@ -64,6 +64,7 @@ SinkRecords kafka_records(const SinkConfig& one) {
 void fit_to_service(SinkLink::Plan& plan, const ServiceTraits& traits) {
   plan.target = traits.target;
   plan.settings.keeps_requests = traits.limits.has_idempotency_key;
+  plan.settings.keeps_records_whole = traits.keeps_records_whole;
   // The rest is for the bodies of requests, which hold the records a second time.
   plan.settings.bytes_max -= plan.settings.bytes_max / 3;
   // Short turns mix the keys of many lanes, but decompress the store's blocks more than once.
@@ -114,6 +115,7 @@ SinkLink::Plan plan_of(const SinkConfig& one, const SinkNode& node) {
       break;
     case SinkKind::file:
       plan.target = one.directory;
+      plan.settings.keeps_records_whole = true;
       plan.make_target = [settings = file_settings(one, node)](
                              io_context& context, SinkTargetOwner& owner, const SinkBatches&) {
         return std::make_unique<FileTarget>(context, owner, settings);

@@ -267,7 +267,9 @@ void Sinks::bury(const SinkIdentity& sink, const storage::StreamRow& row, std::u
   storage::StreamRow letter = row;
   letter.note = static_cast<std::uint8_t>(is_homeless ? StreamNote::no_topic : StreamNote::refused);
   const BytesView split = split_of(static_cast<StreamNote>(row.note), row.note_text);
-  letter.note_text = text_of(SinkNote{sink.name, sink.stream, split}) + ": " + why.text;
+  letter.note_text = text_of(SinkNote{sink.name, sink.stream, split});
+  if (why.parts.size() < expand(row).size()) append_part_list(letter.note_text, why.parts);
+  letter.note_text.append(": ").append(why.text);
   const LaneId lane = why.place.lane;
   Shard* const edge = shards_[lane % shards_.size()].get();
   edge->post([this, edge, lane, read_at, letter = std::move(letter),

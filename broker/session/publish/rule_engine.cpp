@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/mqtt/age_claim.hpp"
+#include "broker/rules/part_list.hpp"
 #include "broker/session/context/message_expiry.hpp"
 #include "broker/session/hop/joined_report.hpp"
 #include "broker/session/hop/state_request.hpp"
@@ -247,6 +248,8 @@ hop::StreamAppend RuleEngine::back_to_stream(const DeadLetter& letter, const Sin
   if (!was.split.empty()) {
     outcome.note = StreamNote::envelope;
     outcome.note_text.append(": ").append(was.split);
+    if (settings_.cluster.supports(Feature::redriven_parts))
+      append_part_list(outcome.note_text, parse_part_list(letter.note, letter.note_text));
   }
   if (settings_.cluster.supports(Feature::redrive_to_sink)) outcome.note = StreamNote::redriven;
   Rule rule;

@@ -255,8 +255,8 @@ void KafkaTransactions::on_report(const rd_kafka_message_s& message) {
 void KafkaTransactions::refuse(std::deque<Part>& parts, std::size_t at, Refusal refusal,
                                BytesView why) {
   const SinkPlace place = parts[at].place;
-  while (at > 0 && parts[at - 1].place == place) --at;
-  for (; at < parts.size() && parts[at].place == place; ++at) {
+  while (at > 0 && parts[at - 1].place.is_same_record(place)) --at;
+  for (; at < parts.size() && parts[at].place.is_same_record(place); ++at) {
     parts[at].refusal = refusal;
     parts[at].why = why;
   }
@@ -331,7 +331,7 @@ void KafkaTransactions::look() {
 }
 
 void KafkaTransactions::send(SinkPlace place, const SinkRecord& record) {
-  const bool goes_on = !waiting_.empty() && waiting_.back().place == place;
+  const bool goes_on = !waiting_.empty() && waiting_.back().place.is_same_record(place);
   const std::optional<Refusal> refusal = goes_on ? waiting_.back().refusal : std::nullopt;
   Bytes why = refusal ? waiting_.back().why : Bytes{};
   waiting_.push_back({place, record, refusal, std::move(why)});

@@ -228,10 +228,13 @@ void SinkLink::perform(const SinkCore::Read& read) {
     const SinkPlace place{read.lane, number.u64(), core_.rewind_of(read)};
     storage::StreamRow row;
     std::vector<SinkRecord> records;
-    if (storage::decode_row(at->value(), row) && filter_.should_send(place, row))
+    if (storage::decode_row(at->value(), row) && filter_.should_send(place, row)) {
       records = plan_.records.of(row, zones_);
+      filter_.select_parts(place, row, records);
+    }
     if (!core_.take(place, parcel_of(records), host_.now())) break;
-    for (const SinkRecord& each : records) target_->send(place, each);
+    for (const SinkRecord& each : records)
+      target_->send({place.lane, place.offset, place.rewind, each.part}, each);
   }
   if (!at->status()) return core_.on_failed("the store cannot be read", host_.now());
   core_.on_read(read, !at->valid());

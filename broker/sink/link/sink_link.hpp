@@ -127,7 +127,8 @@ class SinkLink final : public SinkTargetOwner {
   boost::asio::steady_timer timer_{context_}, stop_timer_{context_}, beat_timer_{context_};
   bool stopping_ = false;
   SinkCore core_;
-  ResendFilter filter_{plan_.identity.stream, plan_.identity.name};
+  ResendFilter filter_{plan_.identity.stream, plan_.identity.name,
+                       plan_.settings.keeps_records_whole};
   RecordZones zones_;  // Renewed with each Look, so the rules are not older than a record.
   LetterLog letters_;
   std::unique_ptr<SinkTarget> target_;

@@ -147,11 +147,12 @@ void ServiceTarget::start_request(Channel& channel, std::vector<BatchItem> batch
 
 void ServiceTarget::report(const std::vector<BatchItem>& items, Refusal refusal) {
   for (const BatchItem& item : items) {
-    for (std::uint32_t part = 0; part < item.parts; ++part) {
+    SinkPlace place = item.place;  // Of the item's last part.
+    for (std::uint32_t left = item.parts; left != 0; --left, --place.part) {
       if (item.fate == BatchItem::Fate::delivered) {
-        owner_.on_delivered(item.place);
+        owner_.on_delivered(place);
       } else {
-        owner_.on_refused(item.place, refusal, item.data);
+        owner_.on_refused(place, refusal, item.data);
       }
     }
   }

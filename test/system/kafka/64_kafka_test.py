@@ -267,6 +267,20 @@ def test_dead_letters_of_a_sink_go_back_to_their_stream(kafka, start_broker, joi
     check(wait_until(arrived, 40, "the topic"), {"a": range(20)}, IN_FLIGHT)
 
 
+@pytest.mark.parametrize("exactly_once, arrived", [("false", 2), ("true", 0)])
+def test_a_redrive_repeats_no_part(exactly_once, arrived, kafka, start_broker, join, unique):
+    topic = kafka.create_topic(unique("parts"))
+    text = sections(kafka, "${k}", f"exactly_once {exactly_once}")
+    broker = start_broker("", text.replace("to reports", "split k\nto reports"))
+    join(broker).publish("report/a", json.dumps({"k": [topic, "no topic", topic]}), 1)
+    await_drained(broker)
+    assert broker.api("POST", "/v1/streams/dead-letter/redrive", {})[1]["taken"] == 1
+    await_drained(broker)
+    assert len(kafka.records(topic)) == arrived
+    letters = broker.records("dead-letter")
+    assert ["only parts 2:" in each["note_text"] for each in letters] == [arrived != 0] * 2
+
+
 def test_parts_of_an_envelope_arrive_each_by_itself(kafka, start_broker, join, unique):
     """Also where all of them together are more than the topic takes at a time."""
     topic = kafka.create_topic(unique("parts"), 1, max_message_bytes=3000)

@@ -258,6 +258,61 @@ def test_a_redrive_reaches_only_its_sink(split, is_cluster, destination, start_n
     assert main.arrived() == other.arrived() == 2 * expected
 
 
+def reject_parts(target, *parts: int) -> contextlib.AbstractContextManager:
+    def answer(request) -> Response:
+        is_bad = any(line["part"] in parts for line in request.lines())
+        return Response(422) if is_bad else target.serve(request)
+    return target.scripted(answer)
+
+
+def split_sections(target) -> str:
+    return target.sections("refused_record always_dead_letter", f"{STREAM}split n\n")
+
+
+@pytest.mark.parametrize("is_cluster", [False, pytest.param(True, marks=pytest.mark.long)])
+def test_each_part_keeps_one_id(is_cluster: bool, destination, start_nodes, join) -> None:
+    target = destination("http")
+    broker = start_nodes(split_sections(target), is_cluster)[-1]
+    with reject_parts(target, 2, 4, 5):
+        join(broker).publish("report/a", '{"n": [1, 2, 3, 4, 5, 6]}', 1)
+        (letter,) = dead_letters(broker, 1)
+    with reject_parts(target, 4):
+        assert redrive(broker) == (1, 0)
+        dead_letters(broker, 2)
+    assert redrive(broker) == (1, 0)
+    assert [(each["payload"]["n"], each["part"], each["parts"]) for each in target.records] == [
+        (n, n, 6) for n in (1, 3, 6, 2, 5, 4)]
+    assert letter["note_text"].startswith("sink main, reports, n: only parts 2,4-5: ")
+
+    rewind(broker, "earliest")
+    wait_until(lambda: len(target.records) >= 12, 30, "the rewound parts")
+    await_drained(broker)
+    assert target.records[6:] == target.records[:6]
+
+
+def test_a_table_in_place_of_a_webhook_gets_all_parts(destination, start_broker, join) -> None:
+    hook, table = destination("http"), destination("postgres")
+    broker = start_broker("", split_sections(hook))
+    with reject_parts(hook, 1):
+        join(broker).publish("report/a", '{"n": [1, 2]}', 1)
+        await_drained(broker)
+    broker.terminate()
+    broker.sections = table.sections()
+    broker.start()
+    assert redrive(broker) == (1, 0)
+    assert sorted(table.arrived()) == [("a", 1), ("a", 2)]
+
+
+def test_format_version_3_redrives_all_parts(destination, start_broker, join) -> None:
+    target = destination("http")
+    broker = start_broker("max_format_version 3", split_sections(target))
+    with reject_parts(target, 1):
+        join(broker).publish("report/a", '{"n": [1, 2]}', 1)
+        await_drained(broker)
+    assert redrive(broker) == (1, 0)
+    assert [n for _, n in target.arrived()] == [2, 1, 2]
+
+
 def test_a_rewind_sends_a_redriven_record_once(destination, start_broker, join):
     target, devices = destination("http"), Devices(join, "a")
     broker = start_broker("", target.sections())
