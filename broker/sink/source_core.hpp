@@ -9,7 +9,8 @@
 // Bounded by: records_max under way; beyond it asks for no more.
 //
 // A record that could not be stored is read again, with all that was behind it in its partition,
-// once nothing of that is under way: a later one never goes first.
+// once nothing of that is under way: a later one never goes first. Whenever reading begins or
+// begins again, a PositionCheck comes first.
 #pragma once
 
 #include <deque>
@@ -18,6 +19,7 @@
 #include <variant>
 #include <vector>
 
+#include "broker/sink/source_position_check.hpp"
 #include "storage/base/back_off.hpp"
 #include "storage/base/bytes.hpp"
 
@@ -34,6 +36,8 @@ struct SourcePlace {
   bool operator==(const SourcePlace&) const = default;
 };
 
+using SourcePositions = std::map<std::int32_t, SourcePosition>;  // By partition.
+
 struct SourceCounters {
   std::uint64_t published = 0;  // Records that came twice included.
   std::uint64_t buried = 0;     // Made dead letters.
@@ -45,15 +49,20 @@ class SourceCore {
   enum class State : std::uint8_t { connecting, receiving, stalled };
 
   struct Seek {  // Read that partition again, from there.
-    SourcePlace to;
+    std::int32_t partition = 0;
+    SourceStart to;
   };
   struct Commit {  // Of partitions, the offset that follows what is done.
-    std::vector<SourcePlace> offsets;
+    SourcePositions positions;
   };
   struct Hold {  // Pause all partitions, or go on. That throws away what was read ahead.
     bool on = false;
   };
-  using Action = std::variant<Seek, Commit, Hold>;
+  struct Truncation {  // Report that the log no longer reaches the position that was read.
+    std::int32_t partition = 0;
+    std::int64_t from = 0, to = 0;  // The old offset and the new one.
+  };
+  using Action = std::variant<Seek, Commit, Hold, Truncation>;
 
   SourceCore(SourceSettings settings, Rng rng) : settings_(settings), rng_(rng) {}
 
@@ -62,9 +71,11 @@ class SourceCore {
   Instant next_deadline() const { return deadline_; }
 
   void on_reached(bool reached, Instant now);  // Whether the cluster answers; once a second.
-  // The group has assigned these partitions, or none. Each comes with its committed offset, which
-  // is negative if there is none.
-  void on_joined(const std::vector<SourcePlace>& committed);
+  // The group has assigned these partitions, or none. Returns where to begin reading each; a
+  // negative offset means at the oldest record.
+  std::vector<SourcePlace> on_joined(const SourcePositions& committed);
+  // The partition's log may have changed since its last record was fetched.
+  void on_interrupted(std::int32_t partition, Instant now);
   void on_revoked(std::int32_t partition) { partitions_.erase(partition); }
   void on_fault(BytesView why, Instant now);  // Of the topic, until a record comes.
   void on_trouble(BytesView why) { trouble_ = why; }
@@ -72,19 +83,19 @@ class SourceCore {
   // no records, and the group still has to hear from us.
   bool polls() const { return holds_ || under_way_ < settings_.records_max; }
   bool holds() const { return holds_; }
-  // Returns true if `offset` is beyond the next one expected. Call on_log_start() then, before
-  // take() or on_partition_end(): only skipped offsets below the log start count as lost. The
-  // others are transaction markers, or aborted or compacted records.
-  bool skips_offsets(std::int32_t partition, std::int64_t offset) const;
+  // Returns true if on_log_start() must precede take() or on_partition_end() for `offset`. Only
+  // skipped offsets below the log start count as lost. The others are transaction markers, or
+  // aborted or compacted records.
+  bool needs_log_start(std::int32_t partition, std::int64_t offset) const;
   void on_log_start(std::int32_t partition, std::int64_t offset);
   // The partition has no more records before `offset`.
   void on_partition_end(std::int32_t partition, std::int64_t offset, Instant now);
-  // Where it is; nothing: it will come again, and is not to be published now.
-  std::optional<SourcePlace> take(std::int32_t partition, std::int64_t offset, Instant now);
+  // Where it is; nothing: it was published before or will come again.
+  std::optional<SourcePlace> take(std::int32_t partition, const RecordMark& record, Instant now);
   enum class Outcome : std::uint8_t { published, buried, failed };
   void on_done(const SourcePlace& place, Outcome outcome, BytesView why, Instant now);
   // What may be committed now, whatever the time.
-  std::vector<SourcePlace> done() const;
+  SourcePositions done() const;
   // Returns the number of offsets below `end` that are not processed yet. `position` is the
   // consumer's, which also passes transaction markers.
   std::uint64_t lag_of(std::int32_t partition, std::int64_t position, std::int64_t end) const;
@@ -102,21 +113,27 @@ class SourceCore {
     std::int64_t offset = 0;
     bool is_done = false;
     std::uint64_t lost = 0;  // Counted when `done` passes the row, so that a retry counts it once.
+    std::optional<RecordMark> record{};
   };
   struct Partition {
-    std::deque<Row> rows;    // Read and not done with, but for what is behind such a one.
-    std::int64_t done = -1;  // The offset that follows.
+    std::deque<Row> rows;  // Read and not done with, but for what is behind such a one.
+    SourcePosition done, committed;
     std::int64_t next = -1;  // The offset after the last row; negative until one is known.
-    std::int64_t committed = -1;
     std::int64_t log_start = -1;
     std::size_t open = 0;  // Rows without an outcome.
     std::uint64_t run = 0;
-    std::optional<Instant> retry_at;  // Something has failed.
+    std::optional<Instant> retry_at;     // Set when the partition must be read again from `done`.
+    std::optional<PositionCheck> check;  // Set until `done` has been found in the log.
   };
 
-  // Moves the partition's next offset to `offset`. Returns null if the partition is not assigned or
-  // will be read again.
-  Partition* advance_to(std::int32_t partition, std::int64_t offset, Instant now);
+  // Moves the partition's next offset to `offset`, where `record` or the end is. Returns null if
+  // the partition is not assigned or will be read again, or if the record was read before.
+  Partition* advance_to(std::int32_t partition, std::int64_t offset, const RecordMark* record,
+                        Instant now);
+  // Returns true if the check has ended before `offset`.
+  bool check_position(std::int32_t partition, std::int64_t offset, const RecordMark* record,
+                      Instant now);
+  SourceStart begin_run(Partition& of);
   void pop_done_rows(Partition& of);
   void judge(Instant now);
   void enter(State state, BytesView why, Instant now);
@@ -130,6 +147,7 @@ class SourceCore {
   Bytes last_error_, trouble_, fault_, failure_;
   bool has_joined_ = false, holds_ = false;
   std::map<std::int32_t, Partition> partitions_;
+  std::vector<Truncation> truncations_;  // Not yet returned by next().
   std::uint64_t runs_ = 0, under_way_ = 0;
   SourceCounters counters_;
 };

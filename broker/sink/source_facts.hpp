@@ -17,7 +17,8 @@ struct SourceFacts {
   SourceCore::State state = SourceCore::State::connecting;
   Seconds since{0};  // For how long it has been in that state.
   std::string last_error;
-  std::uint64_t lag = 0;  // Records there that are not done with, as far as it was told.
+  std::string truncation;  // Describes the latest one since the node started; else empty.
+  std::uint64_t lag = 0;   // Records there that are not done with, as far as it was told.
   SourceCounters counters;
 };
 

@@ -240,6 +240,7 @@ def zone():
 SEEDS = {
     "sink_position": (lambda: [b"0:1,3:1f40", b";;10:z;;7:0", b"4 3 2 r7", b"9 1 2 7\n7 3"],
                       "check_rewound_marks"),
+    "source_position": (lambda: [b"naru1 10 8 1008 7 2000"], "check_source_position"),
     "aws_iot": (aws_iot, "shadow_updated_json"),
     "chirpstack": (chirpstack, "downlink_id"),
     "decompress": (decompress, "read_snappy_chunk"),

@@ -157,8 +157,11 @@ std::vector<std::string> NodeStatus::own_warnings() const {
     if (!each.damage.empty()) warnings.push_back("sink " + each.name + ": " + each.damage);
     add_loss("sink " + each.name, each.counters.lost, "they were deleted before delivery");
   }
-  for (const SourceFacts& each : sources.facts())
+  for (const SourceFacts& each : sources.facts()) {
+    if (!each.truncation.empty())
+      warnings.push_back("source " + each.name + ": " + each.truncation);
     add_loss("source " + each.name, each.counters.lost, "Kafka deleted them before they were read");
+  }
   for (const BridgeFacts& each : bridges.facts()) {
     if (each.counters.dropped != 0)
       warnings.push_back("bridge " + each.name + " could not pass on " +

@@ -9,6 +9,7 @@
 #include <librdkafka/rdkafka.h>
 
 #include "broker/net/aws/msk_login.hpp"
+#include "broker/sink/kafka/kafka_fetch_watch.hpp"
 #include "broker/sink/kafka/kafka_scram.hpp"
 #include "broker/sink/kafka/kafka_token.hpp"
 #include "broker/text/host_pattern.hpp"
@@ -172,7 +173,7 @@ std::string fault_of(KafkaProperties properties, Role role) {
 }
 
 KafkaClient::KafkaClient(asio::io_context& context, KafkaClientOwner& owner, Role role,
-                         const KafkaProperties& properties)
+                         const KafkaProperties& properties, KafkaFetchWatch* watch)
     : owner_(owner), events_(context, ::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)), timer_(context) {
   Conf conf = make_conf(properties, role, fault_);
   for (const auto& [key, value] : properties) {
@@ -188,6 +189,7 @@ KafkaClient::KafkaClient(asio::io_context& context, KafkaClientOwner& owner, Rol
   } else {
     rd_kafka_conf_set_rebalance_cb(conf.get(), &on_assignment);
   }
+  if (watch != nullptr) watch->install(*conf);
   client_ = make_client(std::move(conf), role, fault_);
   if (client_ == nullptr) return;
   if (role == Role::consumer) rd_kafka_poll_set_consumer(client_);

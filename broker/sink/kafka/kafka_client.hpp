@@ -32,6 +32,8 @@ namespace naru::broker {
 // naru.permitted.broker is ours, and repeats: the client connects only to these host patterns.
 using KafkaProperties = std::vector<std::pair<std::string, std::string>>;
 
+class KafkaFetchWatch;
+
 class KafkaClientOwner {
  public:
   virtual ~KafkaClientOwner() = default;
@@ -54,7 +56,7 @@ class KafkaClient {
   };
 
   KafkaClient(boost::asio::io_context& context, KafkaClientOwner& owner, Role role,
-              const KafkaProperties& properties);
+              const KafkaProperties& properties, KafkaFetchWatch* watch = nullptr);
   ~KafkaClient();
   KafkaClient(const KafkaClient&) = delete;
   KafkaClient& operator=(const KafkaClient&) = delete;

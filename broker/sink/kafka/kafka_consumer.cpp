@@ -1,5 +1,6 @@
 #include "broker/sink/kafka/kafka_consumer.hpp"
 
+#include <algorithm>
 #include <span>
 #include <utility>
 
@@ -10,7 +11,7 @@ namespace naru::broker {
 namespace {
 
 constexpr int request_wait_ms = 1'000;
-constexpr int committed_offsets_wait_ms = 5'000;
+constexpr int offsets_wait_ms = 5'000;
 
 using Partitions = std::unique_ptr<rd_kafka_topic_partition_list_t,
                                    decltype(&rd_kafka_topic_partition_list_destroy)>;
@@ -25,6 +26,18 @@ Partitions list_of(const std::string& topic, const std::vector<SourcePlace>& pla
   return list;
 }
 
+Partitions commit_list_of(const std::string& topic, const SourcePositions& positions) {
+  Partitions list = list_of(topic, {});
+  for (const auto& [partition, position] : positions) {
+    auto& entry = *rd_kafka_topic_partition_list_add(list.get(), topic.c_str(), partition);
+    const Bytes metadata = offset_metadata_of(position);
+    entry.offset = position.offset;
+    entry.metadata = rd_kafka_mem_malloc(nullptr, metadata.size());  // The list frees it.
+    entry.metadata_size = metadata.copy(static_cast<char*>(entry.metadata), metadata.size());
+  }
+  return list;
+}
+
 }  // namespace
 
 KafkaConsumer::KafkaConsumer(boost::asio::io_context& context, KafkaClientOwner& owner,
@@ -32,7 +45,7 @@ KafkaConsumer::KafkaConsumer(boost::asio::io_context& context, KafkaClientOwner&
     : topic_(std::move(topic)),
       waker_(properties),
       client_(context, owner, KafkaClient::Role::consumer,
-              KafkaFetchWaker::with_prefetch_limits(properties)) {
+              KafkaFetchWaker::with_prefetch_limits(properties), &watch_) {
   if (client_.get() == nullptr) return;
   const SourcePlace any_partition{RD_KAFKA_PARTITION_UA, 0, 0};
   rd_kafka_subscribe(client_.get(), list_of(topic_, {any_partition}).get());
@@ -46,30 +59,53 @@ KafkaConsumer::Message KafkaConsumer::poll() {
   return message;
 }
 
-Result<std::vector<SourcePlace>> KafkaConsumer::assign(
-    rd_kafka_topic_partition_list_s& partitions) {
+Result<SourcePositions> KafkaConsumer::read_committed(rd_kafka_topic_partition_list_s& partitions) {
   rd_kafka_resp_err_t code = RD_KAFKA_RESP_ERR_NO_ERROR;
   if (partitions.cnt > 0) {
-    code = rd_kafka_committed(client_.get(), &partitions, committed_offsets_wait_ms);
+    code = rd_kafka_committed(client_.get(), &partitions, offsets_wait_ms);
   }
-  std::vector<SourcePlace> committed;
+  SourcePositions committed;
   for (const auto& each : std::span{partitions.elems, static_cast<std::size_t>(partitions.cnt)}) {
     if (code == RD_KAFKA_RESP_ERR_NO_ERROR) code = each.err;
-    committed.push_back({each.partition, each.offset, 0});
+    const BytesView metadata{static_cast<const char*>(each.metadata), each.metadata_size};
+    committed[each.partition] = parse_source_position(each.offset, metadata);
   }
   if (code != RD_KAFKA_RESP_ERR_NO_ERROR) {
-    unassign();
     return Error{Errc::io, std::string{"cannot read the consumer group's offsets: "} +
                                rd_kafka_err2str(code)};
   }
-  rd_kafka_assign(client_.get(), &partitions);
   return committed;
+}
+
+void KafkaConsumer::assign(std::vector<SourcePlace> starts) {
+  for (SourcePlace& each : starts) {
+    if (each.offset < 0) each.offset = RD_KAFKA_OFFSET_BEGINNING;
+  }
+  rd_kafka_assign(client_.get(), list_of(topic_, starts).get());
 }
 
 void KafkaConsumer::unassign() { rd_kafka_assign(client_.get(), nullptr); }
 
-void KafkaConsumer::seek(const SourcePlace& to) {
-  const Partitions list = list_of(topic_, {to});
+std::int64_t KafkaConsumer::find_offset(std::int32_t partition, std::int64_t timestamp) const {
+  const auto query = [&](std::int64_t time) -> std::int64_t {
+    const Partitions list = list_of(topic_, {{partition, time, 0}});
+    const auto code = rd_kafka_offsets_for_times(client_.get(), list.get(), offsets_wait_ms);
+    const bool is_answered = code == RD_KAFKA_RESP_ERR_NO_ERROR && list->elems[0].err == code;
+    return is_answered ? list->elems[0].offset : 0;
+  };
+  const std::int64_t end = query(RD_KAFKA_OFFSET_END);  // First, as records may be appended.
+  if (end <= 0) return 0;
+  const std::int64_t first = query(timestamp);
+  return first < 0 ? end : first;
+}
+
+void KafkaConsumer::seek(std::int32_t partition, const SourceStart& to) {
+  std::int64_t offset = to.offset;
+  if (to.timestamp) {
+    const std::int64_t by_time = find_offset(partition, *to.timestamp) - SourceStart::scan_margin;
+    offset = std::clamp<std::int64_t>(by_time, 0, offset);
+  }
+  const Partitions list = list_of(topic_, {{partition, offset, 0}});
   rd_kafka_error_destroy(rd_kafka_seek_partitions(client_.get(), list.get(), request_wait_ms));
 }
 
@@ -87,18 +123,20 @@ void KafkaConsumer::set_paused(const std::vector<std::int32_t>& partitions, bool
 
 // A consumer that has lost its assignment has no member id. Kafka answers its commit with
 // FENCED_INSTANCE_ID, which is fatal to librdkafka.
-bool KafkaConsumer::may_commit(const std::vector<SourcePlace>& offsets) const {
-  return !offsets.empty() && rd_kafka_assignment_lost(client_.get()) == 0;
+bool KafkaConsumer::may_commit(const SourcePositions& positions) const {
+  return !positions.empty() && rd_kafka_assignment_lost(client_.get()) == 0;
 }
 
-void KafkaConsumer::commit(const std::vector<SourcePlace>& offsets) {
-  if (may_commit(offsets)) rd_kafka_commit(client_.get(), list_of(topic_, offsets).get(), 1);
+void KafkaConsumer::commit(const SourcePositions& positions) {
+  if (may_commit(positions))
+    rd_kafka_commit(client_.get(), commit_list_of(topic_, positions).get(), 1);
 }
 
-void KafkaConsumer::commit_and_wait(const std::vector<SourcePlace>& offsets) {
-  if (!may_commit(offsets)) return;
+void KafkaConsumer::commit_and_wait(const SourcePositions& positions) {
+  if (!may_commit(positions)) return;
   rd_kafka_queue_t* const answers = rd_kafka_queue_new(client_.get());
-  rd_kafka_commit_queue(client_.get(), list_of(topic_, offsets).get(), answers, nullptr, nullptr);
+  rd_kafka_commit_queue(client_.get(), commit_list_of(topic_, positions).get(), answers, nullptr,
+                        nullptr);
   rd_kafka_event_t* const answer = rd_kafka_queue_poll(answers, request_wait_ms);
   if (answer != nullptr) rd_kafka_event_destroy(answer);
   rd_kafka_queue_destroy(answers);

@@ -14,6 +14,7 @@
 
 #include "broker/sink/kafka/kafka_client.hpp"
 #include "broker/sink/kafka/kafka_fetch_waker.hpp"
+#include "broker/sink/kafka/kafka_fetch_watch.hpp"
 #include "broker/sink/source_core.hpp"
 #include "storage/base/result.hpp"
 
@@ -28,18 +29,21 @@ class KafkaConsumer {
                 const KafkaProperties& properties, std::string topic);
 
   KafkaClient& client() { return client_; }
+  KafkaFetchWatch& watch() { return watch_; }
   // Returns the next record, end of partition or error, or null. It runs the owner's callbacks.
   Message poll();
 
-  // Starts reading the partitions, and returns the committed offset of each, negative if there is
-  // none. Waits for those offsets. After an error, no partition is assigned.
-  Result<std::vector<SourcePlace>> assign(rd_kafka_topic_partition_list_s& partitions);
+  // Waits for the group's committed positions.
+  Result<SourcePositions> read_committed(rd_kafka_topic_partition_list_s& partitions);
+  // Starts reading the partitions; at the oldest record where the offset is negative.
+  void assign(std::vector<SourcePlace> starts);
   void unassign();
-  void seek(const SourcePlace& to);
+  // Waits for Kafka if `to` has a timestamp.
+  void seek(std::int32_t partition, const SourceStart& to);
   void set_paused(const std::vector<std::int32_t>& partitions, bool paused);
   // Both do nothing if the group has taken the partitions away. The second waits up to a second.
-  void commit(const std::vector<SourcePlace>& offsets);
-  void commit_and_wait(const std::vector<SourcePlace>& offsets);
+  void commit(const SourcePositions& positions);
+  void commit_and_wait(const SourcePositions& positions);
 
   // These return a negative offset if it is not known.
   // The oldest offset that Kafka has. Waits for Kafka if the last fetch did not report it.
@@ -50,10 +54,13 @@ class KafkaConsumer {
   std::int64_t position(std::int32_t partition) const;
 
  private:
-  bool may_commit(const std::vector<SourcePlace>& offsets) const;
+  bool may_commit(const SourcePositions& positions) const;
+  // Returns the first offset with at least this timestamp, else the end. Returns 0 after an error.
+  std::int64_t find_offset(std::int32_t partition, std::int64_t timestamp) const;
 
   const std::string topic_;
   KafkaFetchWaker waker_;
+  KafkaFetchWatch watch_;
   KafkaClient client_;
 };
 

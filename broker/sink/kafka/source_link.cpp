@@ -9,6 +9,7 @@
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/post.hpp>
 
+#include "storage/base/crc32c.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -35,6 +36,13 @@ SourceRecord record_of(const rd_kafka_message_t& message, const std::string& top
   record.id = topic + "-" + std::to_string(message.partition) + "-" +
               std::to_string(message.offset) + "-" + std::to_string(record.made_at);
   return record;
+}
+
+RecordMark record_mark_of(const rd_kafka_message_t& message) {
+  const BytesView key{static_cast<const char*>(message.key), message.key_len};
+  const BytesView value{static_cast<const char*>(message.payload), message.len};
+  return {message.offset, rd_kafka_message_timestamp(&message, nullptr),
+          crc32c(value, crc32c(key))};
 }
 
 }  // namespace
@@ -120,9 +128,12 @@ void SourceLink::on_assignment(bool is_given, rd_kafka_topic_partition_list_s& p
     for (const std::int32_t each : core_.partitions()) core_.on_revoked(each);
     return consumer_->unassign();
   }
-  const auto committed = consumer_->assign(partitions);
-  if (!committed) return on_fatal(0, committed.error().text);
-  core_.on_joined(*committed);
+  const auto committed = consumer_->read_committed(partitions);
+  if (!committed) {
+    consumer_->unassign();
+    return on_fatal(0, committed.error().text);
+  }
+  consumer_->assign(core_.on_joined(*committed));
   if (core_.holds()) perform(SourceCore::Hold{true});
 }
 
@@ -134,6 +145,9 @@ void SourceLink::on_events() {
 void SourceLink::poll_consumer() {
   while (!is_lost_ && core_.polls()) {
     const KafkaConsumer::Message message = consumer_->poll();
+    for (const std::int32_t each : consumer_->watch().take_interrupted(message.get())) {
+      core_.on_interrupted(each, host_.now());
+    }
     if (!message) break;
     on_message(*message);
   }
@@ -148,11 +162,11 @@ void SourceLink::on_message(const rd_kafka_message_s& message) {
   if (message.err != RD_KAFKA_RESP_ERR_NO_ERROR && !is_end) {
     return core_.on_fault(rd_kafka_message_errstr(&message), host_.now());
   }
-  if (core_.skips_offsets(message.partition, message.offset)) {
+  if (core_.needs_log_start(message.partition, message.offset)) {
     core_.on_log_start(message.partition, consumer_->log_start(message.partition));
   }
   if (is_end) return core_.on_partition_end(message.partition, message.offset, host_.now());
-  const auto place = core_.take(message.partition, message.offset, host_.now());
+  const auto place = core_.take(message.partition, record_mark_of(message), host_.now());
   if (place) start_one(*place, record_of(message, plan_.from));
 }
 
@@ -249,13 +263,25 @@ void SourceLink::turn() {
   });
 }
 
-void SourceLink::perform(const SourceCore::Seek& seek) { consumer_->seek(seek.to); }
+void SourceLink::perform(const SourceCore::Seek& seek) { consumer_->seek(seek.partition, seek.to); }
 
-void SourceLink::perform(const SourceCore::Commit& commit) { consumer_->commit(commit.offsets); }
+void SourceLink::perform(const SourceCore::Commit& commit) { consumer_->commit(commit.positions); }
 
 void SourceLink::perform(const SourceCore::Hold& hold) {
   consumer_->set_paused(core_.partitions(), hold.on);
   if (hold.on) consumer_->client().look_again();
+}
+
+void SourceLink::perform(const SourceCore::Truncation& truncation) {
+  std::string why = "Kafka has truncated or recreated partition " +
+                    std::to_string(truncation.partition) + "; the source went back from offset " +
+                    std::to_string(truncation.from) + " to " + std::to_string(truncation.to);
+  if (truncation.to > 0) {
+    why += "; earlier records count as published, so reset the group's offset if they are new";
+  }
+  log(Severity::error, "source_truncated", {{"source", plan_.name}, {"why", why}});
+  const std::lock_guard lock{facts_mutex_};
+  facts_.truncation = std::move(why);
 }
 
 // ---- what others see ---------------------------------------------------------------------------

@@ -95,6 +95,7 @@ class SourceLink final : private KafkaClientOwner {
   void perform(const SourceCore::Seek& seek);
   void perform(const SourceCore::Commit& commit);
   void perform(const SourceCore::Hold& hold);
+  void perform(const SourceCore::Truncation& truncation);
   void poll_consumer();
   void on_message(const rd_kafka_message_s& message);
   void start_one(const SourcePlace& place, const SourceRecord& record);

@@ -18,11 +18,13 @@ namespace {
 using Outcome = SourceCore::Outcome;
 using State = SourceCore::State;
 
+RecordMark record_at(std::int64_t offset) { return {offset, 1000 + offset, 0}; }
+
 struct Stage {
   explicit Stage(std::uint64_t records_max = 4) : core({records_max}, Rng{1}) {
     core.begin(now);
     core.on_reached(true, now);
-    core.on_joined({{0, -1, 0}, {1, -1, 0}});
+    core.on_joined({{0, SourcePosition{}}, {1, SourcePosition{}}});
   }
 
   // One thing: an action, a record that is read, or an outcome. False: nothing is left to do now.
@@ -34,7 +36,7 @@ struct Stage {
     }
     for (auto& [partition, position] : positions) {
       if (holds || !core.polls() || position == end) continue;
-      const auto place = core.take(partition, position++, now);
+      const auto place = core.take(partition, record_at(position++), now);
       if (place) open.push_back(*place);
       return true;
     }
@@ -60,19 +62,20 @@ struct Stage {
   }
 
   void perform(const SourceCore::Seek& seek) {
-    positions[seek.to.partition] = seek.to.offset;
-    if (seek.to.partition == 0) has_failed = false;
+    positions[seek.partition] = seek.to.offset;
+    if (seek.partition == 0) has_failed = false;
   }
   void perform(const SourceCore::Commit& commit) {
-    for (const SourcePlace& each : commit.offsets) {
-      committed[each.partition] = each.offset;
-      const auto& seen = published[each.partition];
+    for (const auto& [partition, each] : commit.positions) {
+      committed[partition] = each.offset;
+      const auto& seen = published[partition];
       for (std::int64_t offset = 0; offset < each.offset; ++offset) {
         CHECK(std::ranges::count(seen, offset) > 0);
       }
     }
   }
   void perform(const SourceCore::Hold& hold) { holds = hold.on; }
+  void perform(const SourceCore::Truncation&) { FAIL("the log has not changed"); }
 
   Instant now{Seconds{100}};
   SourceCore core;
@@ -97,15 +100,18 @@ std::vector<std::int64_t> first_times(const std::vector<std::int64_t>& offsets) 
 struct OnePartition {
   explicit OnePartition(std::int64_t committed) {
     core.begin(now);
-    core.on_joined({{0, committed, 0}});
+    SourcePosition position{committed};
+    if (committed > 0) position.move_past(record_at(committed - 1));
+    core.on_joined({{0, position}});
+    if (committed > 0) CHECK_FALSE(core.take(0, position.last, now));
   }
 
   SourcePlace read(std::int64_t offset, std::int64_t log_start = 0) {
-    if (core.skips_offsets(0, offset)) core.on_log_start(0, log_start);
-    return core.take(0, offset, now).value();
+    if (core.needs_log_start(0, offset)) core.on_log_start(0, log_start);
+    return core.take(0, record_at(offset), now).value();
   }
   void reach_end(std::int64_t offset, std::int64_t log_start = 0) {
-    if (core.skips_offsets(0, offset)) core.on_log_start(0, log_start);
+    if (core.needs_log_start(0, offset)) core.on_log_start(0, log_start);
     core.on_partition_end(0, offset, now);
   }
   void publish(const SourcePlace& place) { core.on_done(place, Outcome::published, {}, now); }
@@ -180,7 +186,7 @@ TEST_CASE("What was under way of a partition that is taken away counts for nobod
   const std::deque<SourcePlace> open = stage.open;
   stage.core.on_revoked(0);
   stage.core.on_revoked(1);
-  stage.core.on_joined({{0, -1, 0}});
+  stage.core.on_joined({{0, SourcePosition{}}});
   for (const SourcePlace& each : open) {
     stage.core.on_done(each, Outcome::published, {}, stage.now);
   }
@@ -234,12 +240,36 @@ TEST_CASE("A source commits past a transaction marker after the records before i
 TEST_CASE("A source follows a partition whose offsets start again", "[source]") {
   OnePartition source{100};
   const SourcePlace pending = source.read(100);
-  CHECK_FALSE(source.core.take(0, 0, source.now));
+  const RecordMark newer{0, 5000, 0};
+  CHECK_FALSE(source.core.take(0, newer, source.now));
   source.publish(pending);
-  CHECK(source.await_seek() == 101);
-  source.publish(source.read(0));
+  CHECK(source.await_seek() == 100);
+  CHECK_FALSE(source.core.take(0, newer, source.now));
+  CHECK(source.await_seek() == 0);
+  source.publish(source.core.take(0, newer, source.now).value());
+  CHECK(std::get<SourceCore::Truncation>(source.core.next(source.now).value()).from == 101);
   CHECK(source.done() == 1);
   CHECK(source.core.counters().lost == 0);
+}
+
+TEST_CASE("A source keeps its offset if its last record was compacted away", "[source]") {
+  OnePartition source{10};
+  source.core.on_interrupted(0, source.now);
+  CHECK(source.await_seek() == 9);
+  CHECK_FALSE(source.core.take(0, record_at(12), source.now));
+  CHECK(source.await_seek() == 0);
+  CHECK_FALSE(source.core.take(0, record_at(4), source.now));
+  source.publish(source.read(12));
+  CHECK(std::holds_alternative<SourceCore::Commit>(source.core.next(source.now).value()));
+  CHECK(source.done() == 13);
+}
+
+TEST_CASE("Offset metadata counts only for the offset that it was written for", "[source]") {
+  const SourcePosition position{10, record_at(8), 2000};
+  CHECK(offset_metadata_of(position) == "naru1 10 8 1008 0 2000");
+  CHECK(parse_source_position(10, offset_metadata_of(position)) == position);
+  CHECK(parse_source_position(20, offset_metadata_of(position)) == SourcePosition{20});
+  CHECK(parse_source_position(10, "") == SourcePosition{10});
 }
 
 TEST_CASE("A source receives only once it has joined its group", "[sink]") {

@@ -259,12 +259,29 @@ class Kafka:
     def delete_topic(self, name):
         self._change_one_topic(20, 1, name, b"")
 
+    def recreate_topic(self, name: str) -> None:
+        """Kafka answers each request before its broker has applied the change."""
+        self.delete_topic(name)
+        wait_until(lambda: not self.log_segment(name).exists(), 60, "the deletion")
+        self.create_topic(name, 1)
+        wait_until(self.log_segment(name).exists, 60, "the new partition")
+
     def grow_topic(self, name, partitions):
         self._change_one_topic(37, 0, name, struct.pack(">ii", partitions, -1), trailer=b"\0")
 
     def delete_records(self, topic, before):
         """Deletes the records of partition 0 below this offset, as retention does."""
         self._change_one_topic(21, 0, topic, struct.pack(">iiq", 1, 0, before), error_at=16)
+
+    def commit_offset(self, group: str, topic: str, offset: int) -> bool:
+        """Resets partition 0 as an operator does. Returns False if Kafka refuses for now."""
+        body = (text(group) + struct.pack(">i", -1) + text("") + struct.pack(">qi", -1, 1) +
+                text(topic) + struct.pack(">iiq", 1, 0, offset) + text(""))
+        self._request(10, 1, text(group) + b"\0")  # FindCoordinator creates __consumer_offsets.
+        return self._request(8, 2, body).endswith(b"\0\0")
+
+    def log_segment(self, topic: str) -> pathlib.Path:
+        return self.directory / "data" / f"{topic}-0" / f"{0:020}.log"
 
     def change_topic(self, name, **config):
         text = ",".join(f"{key.replace('_', '.')}={value}" for key, value in config.items())
