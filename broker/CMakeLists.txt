@@ -43,6 +43,9 @@ naru_library(sink/encoding USES ZLIB::ZLIB ${ZSTD_LIBRARY})
 naru_library(sink/link)
 naru_library(sink/file)
 naru_library(sink/kafka USES ${RDKAFKA_LIBRARY})
+# See kafka_topic_ids.hpp. The librdkafka at run time may be newer than the one linked here.
+target_link_options(broker_sink_kafka INTERFACE
+                    LINKER:--export-dynamic-symbol=rd_kafka_Uuid_base64str)
 naru_library(sink/service PCH asio USES cluster_net)
 naru_library(sink/webhook)
 naru_library(sink/s3 WITH broker_sink_webhook)

@@ -411,5 +411,5 @@ stage_debian13_gate() { run_counting in_debian13 test/run.sh --ci; }
 # the wait after a full prefetch queue (2.2), and SCRAM (2.6.1).
 stage_debian13_kafka() {
   run_counting in_debian13 "$PYTHON" -m pytest -q -p no:cacheprovider --timeout 180 $KAFKA \
-    -k 'refused or dead_letter or first_batch or kafka_consumer or scram'
+    -k 'refused or dead_letter or first_batch or kafka_consumer or scram or topic_id'
 }

@@ -7,11 +7,13 @@
 #include <array>
 
 #include <librdkafka/rdkafka.h>
+#include <boost/asio/post.hpp>
 
 #include "broker/net/aws/msk_login.hpp"
 #include "broker/sink/kafka/kafka_fetch_watch.hpp"
 #include "broker/sink/kafka/kafka_scram.hpp"
 #include "broker/sink/kafka/kafka_token.hpp"
+#include "broker/sink/kafka/kafka_topic_ids.hpp"
 #include "broker/text/host_pattern.hpp"
 #include "storage/base/check.hpp"
 #include "storage/base/log.hpp"
@@ -70,7 +72,12 @@ int resolve_permitted_broker(const char* host, const char* port, const addrinfo*
   return EAI_SYSTEM;
 }
 
-void write_log(const rd_kafka_t*, int, const char* facility, const char* text) {
+void write_log(const rd_kafka_t* client, int level, const char* facility, const char* text) {
+  constexpr int debug_level = 7;
+  if (undo_topic_id_change(text)) {
+    static_cast<KafkaClient::CallbackContext*>(rd_kafka_opaque(client))->on_topic_recreated();
+  }
+  if (level == debug_level) return;
   log(Severity::debug, "kafka_client", {{"what", facility}, {"text", text}});
 }
 
@@ -137,6 +144,7 @@ Conf make_conf(const KafkaProperties& properties, Role role, std::string& fault)
   rd_kafka_conf_set_log_cb(conf.get(), &write_log);
   rd_kafka_conf_set_oauthbearer_token_refresh_cb(conf.get(), &show_token);
   for (const auto& [key, value] : fixed_properties) set(key, value);
+  if (pins_topic_ids()) set("debug", "metadata");
   if (role == Role::producer) {
     for (const auto& [key, value] : fixed_of_producers) set(key, value);
   } else {
@@ -181,6 +189,13 @@ KafkaClient::KafkaClient(asio::io_context& context, KafkaClientOwner& owner, Rol
   }
   if (!callbacks_.permitted_brokers.empty())
     rd_kafka_conf_set_resolve_cb(conf.get(), &resolve_permitted_broker);
+  callbacks_.on_topic_recreated = [this, &context] {
+    asio::post(context, [this, alive = std::weak_ptr{alive_}] {
+      if (alive.expired()) return;
+      owner_.on_fatal(RD_KAFKA_RESP_ERR__FATAL, "a Kafka topic was recreated; reconnecting");
+      owner_.on_events();
+    });
+  };
   rd_kafka_conf_set_opaque(conf.get(), &callbacks_);
   rd_kafka_conf_set_error_cb(conf.get(), &on_error);
   if (role == Role::producer) {

@@ -8,6 +8,7 @@
 // Bounded by what its owner lets be under way.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -53,6 +54,7 @@ class KafkaClient {
   struct CallbackContext {
     KafkaClientOwner& owner;
     std::vector<std::string> permitted_brokers;
+    std::function<void()> on_topic_recreated;
   };
 
   KafkaClient(boost::asio::io_context& context, KafkaClientOwner& owner, Role role,
@@ -75,7 +77,7 @@ class KafkaClient {
   void wait_for_events();
 
   KafkaClientOwner& owner_;
-  CallbackContext callbacks_{owner_, {}};
+  CallbackContext callbacks_{owner_, {}, {}};
   boost::asio::posix::stream_descriptor events_;
   boost::asio::steady_timer timer_;
   KafkaPartitioner partitioner_;

@@ -6,6 +6,8 @@
 
 #include <librdkafka/rdkafka.h>
 
+#include "broker/sink/kafka/kafka_topic_ids.hpp"
+
 namespace naru::broker {
 
 namespace {
@@ -47,6 +49,8 @@ KafkaConsumer::KafkaConsumer(boost::asio::io_context& context, KafkaClientOwner&
       client_(context, owner, KafkaClient::Role::consumer,
               KafkaFetchWaker::with_prefetch_limits(properties), &watch_) {
   if (client_.get() == nullptr) return;
+  // Creates the topic's handle, which kafka_topic_ids.hpp needs even if no partition is assigned.
+  if (pins_topic_ids()) high_watermark(0);
   const SourcePlace any_partition{RD_KAFKA_PARTITION_UA, 0, 0};
   rd_kafka_subscribe(client_.get(), list_of(topic_, {any_partition}).get());
 }
