@@ -207,10 +207,10 @@ void Gateways::on(const hop::GatewayDropped& dropped) {
   Connection* const c = context_.find_live(dropped.connection);
   if (c == nullptr || !c->gateway) return;
   const auto found = c->gateway->devices.find(dropped.device);
-  const bool is_erased = dropped.since == 0;  // See LaneGateways::drop().
-  if (found == c->gateway->devices.end() || (!is_erased && found->second != dropped.since)) return;
+  if (found == c->gateway->devices.end() || (!dropped.is_erased && found->second != dropped.since))
+    return;
   detach(*c, dropped.device, ReasonCode::session_taken_over);
-  report_detached(*c, dropped.device, is_erased ? mqtt::erased_payload : BytesView{});
+  report_detached(*c, dropped.device, dropped.is_erased ? mqtt::erased_payload : BytesView{});
 }
 
 void Gateways::on(const hop::CommandCopy& copy) {

@@ -37,10 +37,11 @@ struct GatewayDetach {
 struct GatewayDropped {
   ConnectionId connection = 0;
   Bytes device;
-  WallMillis since = 0;  // Of the attachment that has ended.
+  WallMillis since = 0;    // Of the attachment that has ended.
+  bool is_erased = false;  // Set by an erasure, which ends any attachment of the device.
   template <class Archive>
   void fields(Archive& a) {
-    a(connection, device, since);
+    a(connection, device, since, is_erased);
   }
 };
 

@@ -50,6 +50,7 @@ void LaneGateways::announce(BytesView device) {
   Presence& presence = attachments_.of(device).find(device)->second.presence;
   presence.epoch = parts_.clients.next_epoch(context_.led(cluster::lane_of(device)));
   context_.notify(&DeviceEvents::on_connected, presence);
+  context_.notify(&DeviceEvents::on_resumed, device);
   parts_.copies.on({presence.connection, Bytes{device}, hop::CommandRequest::Scope::pending});
 }
 
@@ -60,12 +61,12 @@ void LaneGateways::on(const hop::GatewayDetach& detach) {
   attachments_.of(detach.device).erase(detach.device);
 }
 
-// For an erasure, which the hop marks with the time 0.
 void LaneGateways::drop(BytesView device) {
   const auto ended = attachments_.of(device).extract(Bytes{device});
   if (ended.empty()) return;
   const Presence& presence = ended.mapped().presence;
-  context_.to_front(presence.connection, hop::GatewayDropped{presence.connection, ended.key(), 0});
+  context_.to_front(presence.connection, hop::GatewayDropped{presence.connection, ended.key(),
+                                                             presence.connected_at, true});
 }
 
 void LaneGateways::lose(MemberNumber node) {

@@ -59,7 +59,7 @@ inline std::vector<broker::Hop> sample_cluster_hops() {
       hop::DetachAgain{{connection, "car", false, 4, 30}, 8},
       hop::GatewayAttach{connection, "door", "car", "user", "10.0.0.1:5", 5, 9'000},
       hop::GatewayDetach{connection, "door", 4},
-      hop::GatewayDropped{connection, "door", 9'000},
+      hop::GatewayDropped{connection, "door", 9'000, true},
       hop::CommandRequest{connection, "door", hop::CommandRequest::Scope::pending, "c1", "7"},
       hop::CommandCopy{connection, "door", "7", carried},
       hop::UnreadableReply{"door", "c1", "no state"},
