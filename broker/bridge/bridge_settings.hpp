@@ -59,8 +59,9 @@ struct BridgeSettings : BridgeTiming {
   std::vector<Bytes> former_remote_filters;  // Of lines that are gone; the remote may have them.
   std::uint32_t packet_size_max = 0;         // Of what goes to the remote broker; 0: its own limit.
   std::uint32_t local_packet_size_max = 2u << 20;
-  // Returns the least age in milliseconds of the message with this receipt.
-  std::function<std::uint64_t(const mqtt::BridgeReceipt&)> age_of;
+  std::function<mqtt::ReceiptAge(const mqtt::BridgeReceipt&)> age_of;
+  // Takes a time that the remote broker has read after `asked_at`.
+  std::function<void(Instant asked_at, WallMillis time)> on_remote_time;
   std::vector<Bytes> devices;   // Patterns of the local client ids that it attaches.
   bool relays_commands = true;  // Cleared in a cluster, where the clients can be on other nodes.
   Bytes node;                   // Our id, as broker/mqtt/bridge_path.hpp has it.

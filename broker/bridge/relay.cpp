@@ -1,6 +1,7 @@
 #include "broker/bridge/relay.hpp"
 
 #include <algorithm>
+#include <charconv>
 
 #include "broker/mqtt/age_claim.hpp"
 #include "broker/mqtt/bridge_path.hpp"
@@ -53,6 +54,13 @@ void Relay::begin(Side side, Version version, const mqtt::Connack& connack) {
   if (side == Side::remote) {
     remote_takes_ids_ = version == Version::v5 && connack.subscription_identifier_available;
     commands_.on_connack(connack);
+    const BytesView text =
+        find_user_property(connack.user_properties, mqtt::time_property).value_or("");
+    constexpr WallMillis time_max = 1'000'000'000'000'000;
+    WallMillis time = 0;
+    std::from_chars(text.begin(), text.end(), time);
+    if (time != 0 && time < time_max && settings_.on_remote_time)
+      settings_.on_remote_time(connected_at_, time);
   }
   it.packet_size_max = connack.maximum_packet_size;
   if (side == Side::remote && settings_.packet_size_max != 0) {
@@ -167,7 +175,7 @@ bool Relay::has_queued(const mqtt::Publish& publish) const {
   constexpr std::uint64_t commit_ms = 250;
   const auto receipt = mqtt::BridgeReceipt::find(publish.properties);
   return receipt.received_at == 0 || receipt.is_of_earlier_run ||
-         settings_.age_of(receipt) > commit_ms;
+         settings_.age_of(receipt).least_ms > commit_ms;
 }
 
 // The guards of a remote Naru must not rely on the values that a report would have replaced. So it
@@ -231,8 +239,10 @@ void Relay::add_timing(const mqtt::Publish& publish, bool is_granted, Bytes& pro
   mqtt::erase_user_property(properties, mqtt::BridgeReceipt::property);
   if (is_granted) mqtt::erase_user_property(properties, mqtt::queued_property);
   if (receipt.received_at == 0) return;
-  const std::uint64_t age = settings_.age_of(receipt);
-  if (age >= mqtt::live_age_ms || receipt.is_of_earlier_run || receipt.is_indirect)
+  const auto [age, latest_date, is_undated] = settings_.age_of(receipt);
+  if (latest_date != 0) mqtt::limit_date(properties, latest_date);
+  if (is_undated) mqtt::append_user_property(properties, mqtt::undated_property, "1");
+  if (age >= mqtt::live_age_ms || is_undated || receipt.is_of_earlier_run || receipt.is_indirect)
     mqtt::mark_not_live(properties);
   if (is_granted && !receipt.is_retained_copy) {
     const std::int64_t queued_at =

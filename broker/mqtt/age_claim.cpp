@@ -34,6 +34,17 @@ void add_age(Bytes& properties, std::uint64_t wait_ms) {
                        before ? std::to_string(*before + wait_ms) : "unknown");
 }
 
+std::uint64_t latest_date(BytesView properties, std::uint64_t date) {
+  return std::min(find_millis(properties, before_property).value_or(date), date);
+}
+
+void limit_date(Bytes& properties, std::uint64_t received_by) {
+  const std::uint64_t age = std::min(claimed_age(properties).value_or(0), received_by);
+  const std::uint64_t date = latest_date(properties, received_by - age);
+  erase_user_property(properties, before_property);
+  append_user_property(properties, before_property, std::to_string(date));
+}
+
 std::uint64_t gateway_time(BytesView properties, std::uint64_t arrival) {
   return std::min(find_millis(properties, time_property).value_or(0), arrival);
 }

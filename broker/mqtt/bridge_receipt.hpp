@@ -12,6 +12,13 @@
 
 namespace naru::mqtt {
 
+// What the broker can prove about the time of a receipt.
+struct ReceiptAge {
+  std::uint64_t least_ms = 0;
+  std::uint64_t latest_date = 0;  // In Unix milliseconds, for one of an earlier boot; or 0.
+  bool is_undated = false;        // Set if it can be any time before these limits.
+};
+
 struct BridgeReceipt {
   static constexpr BytesView property = "naru-receipt";
 
@@ -20,13 +27,16 @@ struct BridgeReceipt {
   bool is_indirect = false;       // It is resent, delayed or a will, so older than its receipt.
   bool is_retained_copy = false;  // A new subscription has brought it, and not its publisher.
   BytesView sender{};
-  std::uint32_t incarnation = 0;  // Of that earlier run.
+  // The run that has received it, and the store time of that moment. 0 if its origin has no time.
+  std::uint32_t incarnation = 0;
+  std::uint64_t store_time = 0;
 
   void append_to(Bytes& properties) const {
     Bytes text{is_of_earlier_run ? 'e' : '-', is_indirect ? 'i' : '-',
                is_retained_copy ? 'c' : '-'};
     text.append(std::to_string(received_at));
-    if (is_of_earlier_run) text.append(":").append(std::to_string(incarnation));
+    text.append(":").append(std::to_string(incarnation));
+    text.append(":").append(std::to_string(store_time));
     append_user_property(properties, property, text.append(" ").append(sender));
   }
 
@@ -36,8 +46,9 @@ struct BridgeReceipt {
     if (space == BytesView::npos) return {};
     BridgeReceipt receipt{0, text[0] == 'e', text[1] == 'i', text[2] == 'c',
                           text.substr(space + 1)};
-    const char* const rest = std::from_chars(text.begin() + 3, text.end(), receipt.received_at).ptr;
-    if (*rest == ':') std::from_chars(rest + 1, text.end(), receipt.incarnation);
+    const char* rest = std::from_chars(text.begin() + 3, text.end(), receipt.received_at).ptr;
+    if (*rest == ':') rest = std::from_chars(rest + 1, text.end(), receipt.incarnation).ptr;
+    if (*rest == ':') std::from_chars(rest + 1, text.end(), receipt.store_time);
     return receipt;
   }
 };

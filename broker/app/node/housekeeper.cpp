@@ -178,6 +178,7 @@ void Housekeeper::watch_clock() {
                             !std::exchange(clock_events_.has_synchronized, true);
   if (!ends_doubt && !synchronizes) return;
   clock_.tick();  // The cluster's time must follow the synchronized clock first.
+  if (synchronizes) store_.boots.date_boot(clock_.store_now(), clock_.wall());
   log(Severity::notice, "clock_trusted", {{"held_commands", last.held_commands.load()}});
   post_to_all(shards_, [](ShardCore& core) { core.lanes().commands().trust_clock(); });
 }

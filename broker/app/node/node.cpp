@@ -339,6 +339,14 @@ void Node::start_shards() {
   };
   if (membership_.replication) membership_.replication->recovery().date_streams(store_time);
   const cluster::move::Kept moving = membership_.moving();
+  const LastRun& last = store_.last_run;
+  WallMillis doubted_until = store_.boots.begin(
+      config_.persistence_location,
+      {shards_[0]->core().settings().can_be_gateway() ? store_.node.incarnation : 0,
+       clock_.store_now(), last.store_until, clock_.system().wall(), last.until,
+       is_clock_synchronised() || config_.downtime_counts == DowntimeCounts::always});
+  if (clock_.is_doubted() || clock_.wall() < last.until)
+    doubted_until = std::max(doubted_until, last.until);
   for (const auto& shard : shards_) {
     ShardCore& core = shard->core();
     if (moving.given) core.lanes().handover().close(moving.given->lanes);
@@ -348,8 +356,8 @@ void Node::start_shards() {
     commands.holds().begin({store_.store_base, clock_.is_doubted(), &store_.last_run.held_commands,
                             &clock_.missed(),
                             config_.downtime_counts == DowntimeCounts::automatic});
-    if (clock_.is_doubted() || clock_.wall() < store_.last_run.until)
-      core.fleet().on_clock_doubted(store_.last_run.until + 1'000);  // It is stored once a second.
+    if (doubted_until != 0)
+      core.fleet().on_clock_doubted(doubted_until + 1'000);  // It is stored once a second.
     core.start();
     shard->start();
   }

@@ -10,7 +10,7 @@
 #include <boost/asio/post.hpp>
 
 #include "broker/app/access/listeners.hpp"
-#include "broker/app/pipeline/receipt_clock.hpp"
+#include "broker/app/store/node_clock.hpp"
 #include "broker/app/store/node_store.hpp"
 #include "broker/mqtt/bridge_path.hpp"
 #include "broker/mqtt/filters.hpp"
@@ -106,6 +106,17 @@ BridgeSettings settings_of(const Config& config, const BridgeConfig& one, std::u
   return settings;
 }
 
+mqtt::ReceiptAge age_of_receipt(const mqtt::BridgeReceipt& receipt, const BootLog& boots,
+                                const NodeClock& clock) {
+  if (const auto age = boots.age_of(receipt.incarnation, receipt.store_time, clock.store_now()))
+    return {age->least_ms, age->latest_date, age->is_undated};
+  // A message of a cluster, or of a run that is not in the log, has only its wall time.
+  constexpr WallMillis member_offset_max = 1'000;
+  const WallMillis wall = clock.wall();
+  return {wall - std::min(wall, receipt.received_at), 0,
+          receipt.incarnation != 0 || receipt.received_at > wall + member_offset_max};
+}
+
 std::vector<Bytes> local_filters(const BridgeSettings& settings) {
   std::vector<Bytes> filters;
   for (const TopicRule& rule : settings.topics) {
@@ -195,7 +206,6 @@ std::vector<std::string> faults_of_bridge_files(const Config& config, WallMillis
 Result<void> Bridges::start(const Config& config, const NodeStore& store, const NodeClock& clock,
                             bool is_in_cluster) {
   if (config.bridges.empty() || config.cluster.witness) return {};
-  const std::vector<RunStart> runs = record_run(config, store);
   std::random_device device;
   for (std::size_t i = 0; i < config.bridges.size(); ++i) {
     const BridgeConfig& one = config.bridges[i];
@@ -206,7 +216,13 @@ Result<void> Bridges::start(const Config& config, const NodeStore& store, const 
     if (!faults.empty()) return Error{Errc::invalid, faults.front()};
     const Rng rng{std::uint64_t{device()} << 32 | device()};
     BridgeSettings settings = settings_of(config, one, store.node.node, store.bridge_remains[i]);
-    settings.age_of = ReceiptClock{clock, store, runs};
+    settings.age_of = [&store, &clock](const mqtt::BridgeReceipt& receipt) {
+      return age_of_receipt(receipt, store.boots, clock);
+    };
+    settings.on_remote_time = [&store, &clock](Instant asked_at, WallMillis time) {
+      const auto waited = static_cast<WallMillis>((clock.now() - asked_at) / Millis{1});
+      store.boots.date_boot(clock.store_now(), time + waited);
+    };
     // Another node may make the session, and has then sent the retained messages of its filters.
     if (is_in_cluster && settings.kept_filters.empty())
       settings.kept_filters = local_filters(settings);

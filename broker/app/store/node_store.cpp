@@ -247,6 +247,7 @@ Result<void> read_node(const Config& config, const Clock& clock, bool has_replic
   if (!kept) return kept.error();
   store.wall_at_start = clock.wall();
   store.last_run.until = kept->wall;
+  store.last_run.store_until = kept->store;
   store.last_run.defers_downtime =
       config.downtime_counts == DowntimeCounts::always && has_replicas && kept->wall != 0 &&
       supports(store.node.format_version(), Feature::cluster_time) && !is_clock_synchronised();

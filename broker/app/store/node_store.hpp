@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/app/store/boot_log.hpp"
 #include "broker/app/store/log_guard.hpp"
 #include "broker/app/store/rollback.hpp"
 #include "broker/app/store/store_damage.hpp"
@@ -41,6 +42,7 @@ struct LastRun {
   bool doubts_downtime = false;  // The time since then is unknown.
   bool defers_downtime = false;  // NodeClock counts it, once a peer has checked the clock.
   WallMillis until = 0;          // The last time that it has stored; 0 if there was no run.
+  StoreMillis store_until = 0;   // The same in store time.
   // The system clock is evidently wrong: it is behind `until`, or has lost its synchronization.
   bool doubts_clock = false;
   storage::ClockTrustRow clock_trust;         // As it is stored; later the housekeeper's.
@@ -67,6 +69,7 @@ struct NodeStore {
   std::uint64_t missing_messages = 0;           // Of queues, as the start has found.
   storage::NodeRow node;
   LastRun last_run;
+  mutable BootLog boots;       // Bridges report the time of their remote brokers to it.
   Bytes secret;                // One for all nodes of a cluster.
   StoreMillis store_base = 0;  // Store time when the process started.
   WallMillis wall_at_start = 0;

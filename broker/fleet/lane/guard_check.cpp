@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <set>
+#include "broker/fleet/alert/state_reading.hpp"
 #include "broker/rules/evidence.hpp"
 
 namespace naru::broker {
@@ -37,7 +38,7 @@ Bytes GuardCheck::check(LaneState& lane, BytesView device, const CommandGuard& g
       return {};
   }
   return "the age of the values is not known: they were reported before this node's "
-         "clock went back";
+         "clock went back, or before a boot without a synchronized clock";
 }
 
 void GuardCheck::doubt_times(WallMillis until) {
@@ -55,8 +56,9 @@ void GuardCheck::on_state(BytesView device) {
   if (doubted_.reported.size() == devices_max) doubted_.reported.clear();
   std::set<WallMillis> stale;
   const LaneDeviceStates::Draft draft = states_.open(device);
+  const WallMillis newest = newest_time(draft.state.reported.leaves(), context_.wall);
   for (const auto& leaf : draft.state.reported.leaves()) {
-    const bool is_new = leaf.at <= context_.wall && context_.wall - leaf.at <= commit_time_max;
+    const bool is_new = leaf.at == newest && context_.wall - leaf.at <= commit_time_max;
     if (!is_new && leaf.at >= doubted_.since && leaf.at <= doubted_.until) stale.insert(leaf.at);
   }
   doubted_.reported[Bytes{device}].assign(stale.begin(), stale.end());

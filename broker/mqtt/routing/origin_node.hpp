@@ -14,6 +14,9 @@
 namespace naru::broker {
 
 inline constexpr std::uint64_t origin_node_mask = 0xffff'ffff;
+// On a node that can be a gateway, the `number` is the store time of the receipt times this, plus
+// a count. Unlike the wall time, that dates a queued message although the clock is set meanwhile.
+inline constexpr std::uint64_t origins_per_ms = 1'024;
 
 inline std::uint64_t origin_node(std::uint64_t node, std::uint64_t random) {
   return (random & ~origin_node_mask) | (node & origin_node_mask);

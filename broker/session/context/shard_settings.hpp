@@ -53,6 +53,7 @@ struct ShardSettings : DeliverySettings {
   bool retain_available = true;
   bool connection_messages = false;  // Whether the log tells who comes in and goes.
   Bytes command_prefix = "vehicles";
+  bool can_be_gateway() const { return !bridge_clients.empty() && cluster.member == 0; }
   std::vector<Bytes> bridge_clients;  // Client ids that belong to our own bridges.
   std::vector<Bytes> bridged_states;  // The filters under $state/ that those bridges bring in.
   std::uint64_t loop_salt = 0;        // Distinguishes nodes that were cloned with their stores.

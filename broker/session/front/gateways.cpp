@@ -306,7 +306,8 @@ void Gateways::stamp(Connection& c, storage::MessageView& view) {
   if (knows_clock) c.gateway->dates.add_wait(properties_, view.qos != 0, context_.now);
   const std::optional<std::uint64_t> age = mqtt::claimed_age(properties_);
   if (age && *age < context_.wall && may_date(c, view.topic)) {
-    const WallMillis date = c.as_gateway().dates.next_date(context_.wall, *age);
+    const WallMillis date =
+        c.as_gateway().dates.next_date(mqtt::latest_date(properties_, context_.wall - *age));
     mqtt::append_user_property(properties_, mqtt::time_property, std::to_string(date));
   } else if (c.gateway) {
     c.gateway->dates.note_live(context_.wall);

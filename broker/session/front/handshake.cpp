@@ -338,7 +338,7 @@ void Handshake::on(const hop::Attached& attached) {
   c->epoch = attached.epoch;
   c->handshake.accepted_at = context_.store_now;
   const std::size_t before = c->output.size();
-  write_connack(*c, attached.session_present, context_.settings);
+  write_connack(*c, attached.session_present, context_.settings, context_.wall);
   disconnector_.disconnect_if_too_large(*c, before);
   if (c->is_closing()) return;
   c->state = Connection::State::live;

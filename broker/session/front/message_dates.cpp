@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cmath>
 
 #include "broker/mqtt/age_claim.hpp"
 #include "broker/mqtt/gateway_protocol.hpp"
@@ -12,13 +13,13 @@ namespace naru::broker {
 namespace {
 
 std::optional<Millis> find_queued_at(BytesView properties) {
-  constexpr std::size_t digits_max = 13;
+  constexpr double millis_max = 1e13;
   const BytesView text = mqtt::find_user_property(properties, mqtt::queued_property).value_or("");
-  Millis::rep queued_at = 0;
-  if (text.size() > digits_max ||
-      std::from_chars(text.begin(), text.end(), queued_at).ec != std::errc{})
-    return std::nullopt;
-  return Millis{queued_at};
+  double queued_at = 0;
+  const auto [end, error] = std::from_chars(text.begin(), text.end(), queued_at);
+  const bool is_valid =
+      error == std::errc{} && end == text.end() && std::abs(queued_at) < millis_max;
+  return is_valid ? std::optional{Millis{static_cast<Millis::rep>(queued_at)}} : std::nullopt;
 }
 
 }  // namespace
@@ -45,9 +46,10 @@ Millis MessageDates::wait_of(Millis queued_at, Instant now) {
 }
 
 void MessageDates::add_wait(Bytes& properties, bool is_queued, Instant now) {
+  if (!mqtt::find_user_property(properties, mqtt::queued_property)) return;
   const std::optional<Millis> queued_at = find_queued_at(properties);
-  if (!queued_at) return;
   mqtt::erase_user_property(properties, mqtt::queued_property);
+  if (!queued_at) return mqtt::mark_not_live(properties);
   Duration wait = wait_of(*queued_at, now);
   if (wait >= Millis{mqtt::live_age_ms}) mqtt::mark_not_live(properties);
   if (!mqtt::claims_age(properties)) wait = {};  // It is live, and so dated at its arrival.
@@ -59,9 +61,8 @@ void MessageDates::add_wait(Bytes& properties, bool is_queued, Instant now) {
 }
 
 // Rounding must not reverse two reports of one millisecond.
-WallMillis MessageDates::next_date(WallMillis arrival, std::uint64_t age_ms) {
+WallMillis MessageDates::next_date(WallMillis date) {
   constexpr WallMillis rounding_ms = 20;
-  const WallMillis date = arrival - age_ms;
   if (date > last_date_ || date + rounding_ms < last_date_) last_date_ = date;
   return last_date_;
 }

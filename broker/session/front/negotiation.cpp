@@ -56,7 +56,8 @@ void negotiate(Connection& c, const mqtt::Connect& connect, const ShardSettings&
   if (settings.max_inflight_bytes != 0) c.outbound.window.limit_bytes(settings.max_inflight_bytes);
 }
 
-void write_connack(Connection& c, bool session_present, const ShardSettings& settings) {
+void write_connack(Connection& c, bool session_present, const ShardSettings& settings,
+                   WallMillis now) {
   const HandshakeState& terms = c.handshake;
   mqtt::Connack packet;
   packet.session_present = session_present;
@@ -88,6 +89,7 @@ void write_connack(Connection& c, bool session_present, const ShardSettings& set
     if (c.is_gateway_bridge()) {
       mqtt::append_user_property(properties, mqtt::commands_property, settings.reserved_prefix());
       mqtt::append_user_property(properties, mqtt::id_property, c.client_id);
+      mqtt::append_user_property(properties, mqtt::time_property, std::to_string(now));
     }
     packet.user_properties = mqtt::UserProperties{properties};
   }

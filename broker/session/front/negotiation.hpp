@@ -14,6 +14,7 @@ namespace naru::broker {
 void negotiate(Connection& c, const mqtt::Connect& connect, const ShardSettings& settings);
 
 // Appends a successful CONNACK to the connection's output.
-void write_connack(Connection& c, bool session_present, const ShardSettings& settings);
+void write_connack(Connection& c, bool session_present, const ShardSettings& settings,
+                   WallMillis now);
 
 }  // namespace naru::broker

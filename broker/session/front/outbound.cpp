@@ -45,15 +45,18 @@ BytesView apply_alias(Connection& c, const MessageView& view, BytesView topic,
 [[gnu::noinline]] void write_to_bridge(const ShardSettings& settings, Connection& c,
                                        const mqtt::PublishHead& head, BytesView topic,
                                        const MessageView& view, std::uint8_t options) {
-  const bool is_of_earlier_run =
-      is_from_node(view.origin, settings.node) && view.origin.incarnation != settings.incarnation;
+  const bool is_own = is_from_node(view.origin, settings.node);
+  const bool is_of_earlier_run = is_own && view.origin.incarnation != settings.incarnation;
   // In a cluster, the passage of every message from another node is unknown.
   const bool is_direct =
       view.passage == storage::Passage::live || (view.passage == storage::Passage::unknown &&
                                                  settings.cluster.member != 0 && !view.is_will());
-  const mqtt::BridgeReceipt receipt{
-      view.stamp.received_at,     is_of_earlier_run, !is_direct,
-      (options & copy_flag) != 0, view.sender,       view.origin.incarnation};
+  mqtt::BridgeReceipt receipt{view.stamp.received_at, is_of_earlier_run, !is_direct,
+                              (options & copy_flag) != 0, view.sender};
+  if (is_own && settings.can_be_gateway()) {
+    receipt.incarnation = view.origin.incarnation;
+    receipt.store_time = view.origin.number / origins_per_ms;
+  }
   Bytes properties{view.properties};
   receipt.append_to(properties);
   mqtt::encode_publish(c.output, c.version, head, topic, properties, view.payload);

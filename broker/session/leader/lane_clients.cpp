@@ -314,6 +314,7 @@ void LaneClients::fire_will(LaneState& lane, BytesView client_id, SessionRow& ro
   if (!stored) return;
   MessageView view = stored->view();
   if (!publisher_.admits_late(Late::will, {row.identity, client_id}, view.topic)) return;
+  if (context_.settings.can_be_gateway()) view.origin = publisher_.next_origin();  // Its date.
   view.stamp.epoch = row.epoch;
   view.stamp.received_at = context_.wall;
   if (will.expiry_s != 0 || view.expires_at != 0)

@@ -269,6 +269,8 @@ void Publisher::send(const MessageView& view, const MessageRef& kept, Repeat rep
 }
 
 void Publisher::begin_turn(StoreMillis now) {
+  if (settings_.can_be_gateway())
+    last_origin_.number = std::max(last_origin_.number, now * origins_per_ms);
   budget_.begin_turn();
   rules_.on_time(now);
   missed_live_.on_time(now);

@@ -10,7 +10,7 @@ from command_devices import await_command, send_command, take_commands
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, let_pass, wait_until
 from raw_mqtt import V5, keep
 from replicated_cluster import await_settled
-from stepped_clock import SteppedClock, SteppedClockServer
+from stepped_clock import SteppedClock, SteppedClockServer, cut_power
 
 pytestmark = pytest.mark.unsanitized
 HOUR = 3600
@@ -114,6 +114,24 @@ def test_a_clock_that_goes_back_makes_no_value_fresh_and_keeps_the_order(pi, joi
     send_command(pi, "car", "stale", guard=parked(600))
     assert "went back" in await_command(pi, "car", "stale", "rejected")["result"]["reason"]
     report_speed(join, pi, "car", 0)
+    send_command(pi, "car", "fresh", guard=parked(600))
+    assert next_command(car) == "fresh"
+
+
+@pytest.mark.parametrize("remedy", ["report", "ntp"])
+def test_a_boot_without_ntp_leaves_the_age_of_values_unknown(pi, join, remedy):
+    pi.sections = DEFAULT_SECTIONS + STATE_RULE
+    report_speed(join, pi.start(), "car", 0)
+    cut_power(pi)
+    pi.set_clock(5)
+    car = take_commands(join(pi.start().restart(), V5, "car"))
+    send_command(pi, "car", "stale", guard=parked(600))
+    assert "a boot" in await_command(pi, "car", "stale", "rejected")["result"]["reason"]
+    if remedy == "report":
+        report_speed(join, pi, "car", 0)
+    else:
+        pi.set_clock(5, has_ntp=True)
+        wait_until(lambda: "clock_trusted" in pi.log())
     send_command(pi, "car", "fresh", guard=parked(600))
     assert next_command(car) == "fresh"
 

@@ -1,5 +1,7 @@
 """A narud whose wall clock a test can set, through libfaketime."""
+import pathlib
 import subprocess
+import uuid
 
 from narud_server import Server
 
@@ -14,6 +16,14 @@ int timerfd_settime(int timer, int flags, const void* next, void* last) {
   return syscall(SYS_timerfd_settime, timer, flags, next, last);
 }
 """
+
+
+def cut_power(server):
+    """Kills the server. Its next start finds that the machine has booted again."""
+    server.kill9()
+    boot_id = pathlib.Path("/proc/sys/kernel/random/boot_id").read_text("ascii").strip()
+    for log in server.data.glob("boot"):
+        log.write_text(log.read_text().replace(boot_id, str(uuid.uuid4())))
 
 
 class SteppedClock:
