@@ -23,7 +23,7 @@ constexpr Millis reply_head_start{300};  // In which a reply should leave throug
 constexpr Seconds report_lifetime{300};  // Longer than a dead connection goes unnoticed.
 constexpr std::size_t reports_max = 512, early_reply_bytes_max = 8 << 10;
 constexpr std::size_t waiting_max = 10'000;  // Devices, and commands of each.
-constexpr Seconds prompt_answer{5}, prompt_guard{2}, handover_pause{2};
+constexpr Seconds prompt_answer{5}, prompt_guard{2}, link_jitter{1}, handover_pause{2};
 constexpr std::size_t small_command_bytes = 512;
 constexpr int refusals_max = 3;
 
@@ -170,10 +170,13 @@ void CommandRelay::request_next(const Bytes& name, Device& device, Instant now) 
       now + prompt_answer + Millis{command->payload.empty() ? command->bytes * 4 : 0};
 }
 
-// No guard sees the reports that follow its request, so those must still be recent.
-bool CommandRelay::has_guard_missed_reports(const Request& request, Instant now) const {
+// No guard sees the reports that follow its request, so those must still be recent. One slow answer
+// can be a stall. After a second one like it, the link allows no later check.
+bool CommandRelay::has_guard_missed_reports(const Request& request, Duration last_round_trip,
+                                            Instant now) const {
+  const Duration limit = std::max<Duration>(prompt_guard, last_round_trip + link_jitter);
   return request.was_behind || backlog_.is_behind(now) ||
-         (publishes_ != request.publishes && now - request.sent_at > prompt_guard);
+         (publishes_ != request.publishes && now - request.sent_at > limit);
 }
 
 void CommandRelay::on_answer(const Bytes& device, BytesView tag, const mqtt::Publish& answer,
@@ -185,8 +188,9 @@ void CommandRelay::on_answer(const Bytes& device, BytesView tag, const mqtt::Pub
   Command* const command = found->second.find(request.id);
   if (command == nullptr || answer.payload.empty()) return forget(device, request.id, now);
   command->learn(answer, true);
+  const Duration last_round_trip = std::exchange(command->round_trip, now - request.sent_at);
   if (command != found->second.find_next(request.was_behind) ||
-      (command->is_guarded && has_guard_missed_reports(request, now)))
+      (command->is_guarded && has_guard_missed_reports(request, last_round_trip, now)))
     return;
   const auto waited = static_cast<std::uint32_t>((now - request.sent_at) / Seconds{1});
   const std::uint32_t expiry = answer.expiry.value_or(0);

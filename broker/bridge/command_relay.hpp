@@ -58,7 +58,8 @@ class CommandRelay {
     // Set by a copy with a guard. The command is then requested only without a backlog.
     bool is_guarded = false, may_be_overtaken = false;
     Bytes payload{};  // Of a large command whose turn has come, so that it is not downloaded again.
-    int refusals = 0;  // Failed handovers to the present connection of its device.
+    int refusals = 0;       // Failed handovers to the present connection of its device.
+    Duration round_trip{};  // Of its last request that was answered.
 
     void learn(const mqtt::Publish& copy, bool is_next);
   };
@@ -90,7 +91,8 @@ class CommandRelay {
   void forget(const Bytes& device, BytesView id, Instant now);
   void report(Report next, Instant now);
   void send(BytesView topic, BytesView payload, BytesView property = {}, BytesView value = {});
-  bool has_guard_missed_reports(const Request& request, Instant now) const;
+  bool has_guard_missed_reports(const Request& request, Duration last_round_trip,
+                                Instant now) const;
 
   const BridgeSettings& settings_;
   Bytes& output_;

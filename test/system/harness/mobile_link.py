@@ -3,6 +3,8 @@
 import contextlib
 import socket
 import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 from fault_proxy import beside, end
 from narud_server import let_pass
@@ -11,6 +13,7 @@ from narud_server import let_pass
 class MobileLink:
     def __init__(self, target_port, bytes_per_second=None):
         self.rate = bytes_per_second
+        self.delay = 0  # Seconds in each direction. Once it is set, it must not return to 0.
         self.bytes = 0
         self.uplink, self.downlink = threading.Event(), threading.Event()  # Clear one to stall it.
         self.uplink.set()
@@ -28,13 +31,20 @@ class MobileLink:
             beside(self._carry, far, near, self.downlink)
 
     def _carry(self, source, target, flows):
-        with contextlib.suppress(OSError):
+        def send_at(moment, data):
+            let_pass(max(0, moment - time.monotonic()))
+            target.sendall(data)
+
+        with contextlib.suppress(OSError), ThreadPoolExecutor(1) as later:
             while data := source.recv(1400):
                 flows.wait()
                 self.bytes += len(data)
                 if self.rate:
                     let_pass(len(data) / self.rate)
-                target.sendall(data)
+                if self.delay:
+                    later.submit(send_at, time.monotonic() + self.delay, data)
+                else:
+                    target.sendall(data)
         end(source, target)
 
     def close(self):
