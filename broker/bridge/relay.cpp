@@ -158,8 +158,11 @@ Bytes Relay::on_publish(Side from, const mqtt::Frame& frame, Instant now) {
     drop(from, publish, "no topic line matches it");
   } else if (!mqtt::valid_topic(*topic) || topic->size() > mqtt::string_size_limit) {
     drop(from, publish, "the remapped topic is not valid");
+  } else if (from == Side::local && mqtt::is_drop_notice(publish.properties, publish.payload)) {
+    if (!send_drop_notice(publish, *topic, frame)) answer(from, publish);
   } else if (const auto properties = carry(from, publish, *topic); !properties) {
-    drop_too_large(from, publish, *topic, frame);
+    if (from == Side::remote || !send_drop_notice(publish, *topic, frame))
+      drop(from, publish, too_large_for(other(from)));
   } else if (from == Side::local) {
     last_publish_at_ = now;
     commands_.on_sent(*topic, publish.payload);
@@ -180,21 +183,20 @@ bool Relay::has_queued(const mqtt::Publish& publish) const {
 
 // The guards of a remote Naru must not rely on the values that a report would have replaced. So it
 // gets a notice, whose rejection makes the message a dead letter.
-void Relay::drop_too_large(Side from, const mqtt::Publish& publish, const Bytes& topic,
-                           const mqtt::Frame& frame) {
+bool Relay::send_drop_notice(const mqtt::Publish& publish, const Bytes& topic,
+                             const mqtt::Frame& frame) {
   Bytes mark;
   mqtt::append_user_property(mark, mqtt::dropped_property, "1");
   const mqtt::Publish notice{
       .qos = leg(Side::remote).qos_max == Qos::at_most_once ? Qos::at_most_once : publish.qos,
       .packet_id = publish.packet_id,
       .properties = mark};
-  const bool is_sent =
-      from == Side::local && leg(Side::remote).is_granted && carry(from, notice, topic);
-  if (is_sent) --counters_.sent;
-  if (!is_sent || notice.qos == Qos::at_most_once)
-    return drop(from, publish, too_large_for(other(from)));
+  if (!leg(Side::remote).is_granted || !carry(Side::local, notice, topic)) return false;
+  --counters_.sent;
+  if (notice.qos == Qos::at_most_once) return false;
   keep_until_answered(publish.packet_id, frame, true);
   sent_[publish.packet_id].is_too_large = true;
+  return true;
 }
 
 // A rejected publish becomes a dead letter. MQTT 3 cannot reject one.
@@ -304,6 +306,7 @@ std::optional<BytesView> Relay::carry(Side from, const mqtt::Publish& publish, c
 }
 
 void Relay::drop(Side from, const mqtt::Publish& publish, BytesView why) {
+  if (mqtt::is_drop_notice(publish.properties, publish.payload)) return answer(from, publish);
   ++counters_.dropped;
   drop_ = "a message on topic " + Bytes{publish.topic} + " from " + Bytes{name_of(from)} + ": " +
           Bytes{why};

@@ -122,8 +122,8 @@ class Relay {
   void add_timing(const mqtt::Publish& publish, bool is_granted, Bytes& properties) const;
   void keep_until_answered(mqtt::PacketId id, const mqtt::Frame& frame, bool is_backlog);
   bool has_queued(const mqtt::Publish& publish) const;
-  void drop_too_large(Side from, const mqtt::Publish& publish, const Bytes& topic,
-                      const mqtt::Frame& frame);
+  // Sends a notice in place of a local message. Returns true if the remote broker will answer it.
+  bool send_drop_notice(const mqtt::Publish& publish, const Bytes& topic, const mqtt::Frame& frame);
   // Returns the properties that were sent, valid until the next call; empty if it is too large.
   std::optional<BytesView> carry(Side from, const mqtt::Publish& publish, const Bytes& topic);
   void drop(Side from, const mqtt::Publish& publish, BytesView why);

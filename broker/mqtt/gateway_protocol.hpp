@@ -16,7 +16,8 @@
 namespace naru::mqtt {
 
 // In a bridge's CONNECT, it asks for this protocol. The CONNACK grants it, with command_prefix as
-// the value and the client id in naru-id. The broker then adds the bridge's naru-via itself.
+// the value, the client id in naru-id and the broker's time in naru-time. The broker then adds the
+// bridge's naru-via itself.
 inline constexpr BytesView commands_property = "naru-commands", id_property = "naru-id";
 // A request for one command has it, and its answer repeats the value. If the value ends with the
 // SHA-256 of the command in hexadecimal, the answer has only those digits as its payload.
@@ -34,12 +35,16 @@ inline constexpr BytesView early_property = "naru-early";
 inline constexpr BytesView queued_property = "$t";
 // Marks a retained message that a bridge has sent before. Rules do not get it again.
 inline constexpr BytesView repeat_property = "naru-repeat";
-// Marks an empty message that stands for one which was too large to send. It is rejected like that.
+// Marks an empty message that stands for one which its sender has dropped. It is rejected.
 inline constexpr BytesView dropped_property = "naru-dropped";
 // The payload of `detached` after an erasure. No other gateway has the device then.
 inline constexpr BytesView erased_payload = "erased";
 // The PUBACK by which a bridge says that no program has got the message.
 inline constexpr ReasonCode not_handed_over = ReasonCode::implementation_specific_error;
+
+inline bool is_drop_notice(BytesView properties, BytesView payload) {
+  return payload.empty() && find_user_property(properties, dropped_property);
+}
 
 // Removes what only a permitted gateway may claim. A repeat still counts against guards.
 inline void erase_gateway_claims(Bytes& properties) {

@@ -24,6 +24,7 @@ enum class AckText : std::uint8_t {
   unreleased,
   not_stored,
   too_large,
+  dropped,
 };
 
 class AckRing {
@@ -45,8 +46,10 @@ class AckRing {
   void complete(std::uint64_t place, mqtt::ReasonCode reason, AckText text = AckText::of_code) {
     NARU_CHECK(place >= base_ && place - base_ < entries_.size());
     Entry& entry = entries_[static_cast<std::size_t>(place - base_)];
-    if (reason != mqtt::ReasonCode::success) entry.reason = reason;
-    entry.text = text;
+    if (reason != mqtt::ReasonCode::success) {
+      entry.reason = reason;
+      entry.text = text;
+    }
     entry.ready = true;
   }
   // Every PUBREC with this id that is not ready yet, each taken off `open`.

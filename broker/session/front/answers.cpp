@@ -40,6 +40,7 @@ BytesView text_of(const AckRing::Entry& ack) {
     case AckText::unreleased: return why_of(Denial::Kind::unreleased);
     case AckText::not_stored: return not_stored;
     case AckText::too_large: return payload_too_large;
+    case AckText::dropped: return dropped_by_sender;
   }
   return mqtt::text_of(ack.reason);
 }

@@ -22,6 +22,8 @@
 namespace naru::broker {
 
 inline constexpr BytesView payload_too_large = "the payload is larger than message_size_limit";
+inline constexpr BytesView dropped_by_sender =
+    "the client has dropped a message of this topic (naru-dropped)";
 
 inline bool is_too_large(const ShardSettings& settings, BytesView payload) {
   return settings.max_payload_size != 0 && payload.size() > settings.max_payload_size;

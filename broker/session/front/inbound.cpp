@@ -110,13 +110,9 @@ bool Inbound::permit(Connection& c, const mqtt::Publish& p, bool has_bad_delay) 
       has_reached_receive_maximum(c.inbound, settings.receive_maximum)) {
     disconnector_.on_protocol_error(c, ReasonCode::receive_maximum_exceeded, PacketType::publish,
                                     "more QoS 1 and 2 publishes in flight than Receive Maximum");
-  } else if (is_too_large(settings, p.payload) ||
-             (p.payload.empty() &&
-              mqtt::find_user_property(p.properties, mqtt::dropped_property))) {
+  } else if (is_too_large(settings, p.payload) || mqtt::is_drop_notice(p.properties, p.payload)) {
     // A client that was disconnected for this would only send the message again.
-    context_.report_denial(c, action, p.topic, payload_too_large);
-    if (!has_bad_delay) report_too_large(c, p);
-    discard(c, p, ReasonCode::implementation_specific_error, AckText::too_large);
+    reject_lost(c, p, has_bad_delay);
   } else if (has_bad_delay) {
     context_.report_denial(c, action, p.topic, no_delayed_topic);
     discard(c, p, ReasonCode::topic_name_invalid, AckText::delayed_topic);
@@ -142,20 +138,31 @@ bool Inbound::permit(Connection& c, const mqtt::Publish& p, bool has_bad_delay) 
   return false;
 }
 
-// A guard must not rely on the values that the message would have replaced.
-void Inbound::report_too_large(const Connection& c, const mqtt::Publish& p) {
+// A guard must not rely on the values that the message would have replaced. The client forgets the
+// message at its acknowledgement, so that waits for the commit.
+void Inbound::reject_lost(Connection& c, const mqtt::Publish& p, bool has_bad_delay) {
   constexpr auto action = Denial::Kind::publish;
-  if (topic_.is_reserved || !authorizer_.acls_allow(c, action, p.topic) ||
+  const ReasonCode reason =
+      c.is_v5() ? ReasonCode::implementation_specific_error : ReasonCode::success;
+  const AckText text = p.payload.empty() ? AckText::dropped : AckText::too_large;
+  context_.report_denial(c, action, p.topic,
+                         p.payload.empty() ? dropped_by_sender : payload_too_large);
+  if (has_bad_delay || topic_.is_reserved || !authorizer_.acls_allow(c, action, p.topic) ||
       !authorizer_.service_allows(c, action, p.topic))
-    return;
+    return discard(c, p, reason, text);
   MessageView view;
+  view.qos = static_cast<std::uint8_t>(p.qos);
   view.origin = publisher_.next_origin();
   view.stamp.received_at = context_.wall;
   view.sender = c.client_id;
   view.user = c.identity;
   view.topic = p.topic;
   view.payload = p.payload;
-  publisher_.report_discarded(view, topic_);
+  const Waiter waiter{Waiter::Kind::connection, c.id, c.inbound.acks.next_place()};
+  if (!publisher_.report_discarded(view, topic_, route_of(c, context_.settings.place()), waiter))
+    return discard(c, p, reason, text);
+  const auto type = p.qos == Qos::at_least_once ? PacketType::puback : PacketType::pubrec;
+  c.inbound.acks.push({p.packet_id, type, reason, false, text});
 }
 
 void Inbound::accept(Connection& c, const mqtt::Publish& p, std::uint32_t delay_s) {

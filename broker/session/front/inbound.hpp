@@ -63,7 +63,8 @@ class Inbound final : public LiveSink {
                            StoreMillis due_at);
   // Has the next publish record the state of a command, if the message is a reply to one.
   void note_command_reply(const Connection& c, BytesView topic, BytesView payload);
-  void report_too_large(const Connection& c, const mqtt::Publish& p);
+  // Rejects a publish that is too large, or the notice of one that its client has dropped.
+  void reject_lost(Connection& c, const mqtt::Publish& p, bool has_bad_delay);
   // Acknowledges a publish that is discarded.
   void discard(Connection& c, const mqtt::Publish& p, mqtt::ReasonCode reason, AckText text = {});
   void acknowledge(Connection& c, mqtt::PacketId id, mqtt::PacketType type, mqtt::ReasonCode reason,

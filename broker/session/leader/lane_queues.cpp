@@ -6,7 +6,9 @@
 #include "broker/session/context/planted_fault.hpp"
 #include "broker/session/context/retained_search.hpp"
 #include "broker/session/hop/subscription_options.hpp"
+#include "broker/session/leader/bridge_queue.hpp"
 #include "broker/session/leader/lane_parts.hpp"
+#include "broker/session/publish/drop_notice.hpp"
 #include "broker/session/publish/lane_relay.hpp"
 
 namespace naru::broker {
@@ -33,32 +35,61 @@ bool is_queued_at_qos0(const ShardSettings& settings, const Session* session,
 
 }  // namespace
 
-// Whether a limit of the session keeps a new message out; the drop is counted here. Where the
+// Whether a limit of the session keeps a new message out. Where the
 // oldest have to go instead, drop_oldest() follows when it is on disk.
-bool LaneQueues::over_limit(const Session& session, std::size_t size) {
+bool LaneQueues::over_limit(const Session& session, const MessageView& view) const {
   const ShardSettings& settings = context_.settings;
   if (settings.drop_oldest) return false;
+  const std::size_t size = view.payload.size() + view.topic.size();
   const std::size_t waiting = session.queue.waiting();
   const bool many = settings.max_queued_messages != 0 &&
                     waiting >= settings.max_queued_messages + session.queue.in_flight();
   const bool large = settings.max_queued_bytes != 0 && waiting > 0 &&
                      session.queue.promised_bytes() + size > settings.max_queued_bytes;
-  if (many || large) ++context_.counters.dropped_queue_full;
   return many || large;
 }
 
-void LaneQueues::drop_oldest(Session& session) {
+void LaneQueues::drop_oldest(LaneState& lane, Session& session) {
   const ShardSettings& settings = context_.settings;
-  const SessionQueue& queue = session.queue;
+  SessionQueue& queue = session.queue;
+  const bool is_bridge = takes_drop_notices(settings, session);
   const auto is_over = [&] {
+    const auto [messages, bytes] =
+        is_bridge ? size_without_notices(queue) : QueueSize{queue.stored(), queue.bytes()};
     const bool many = settings.max_queued_messages != 0 &&
-                      queue.stored() > settings.max_queued_messages + queue.in_flight();
-    return many || (settings.max_queued_bytes != 0 && queue.stored() > 1 &&
-                    queue.bytes() > settings.max_queued_bytes);
+                      messages > settings.max_queued_messages + queue.in_flight();
+    return many ||
+           (settings.max_queued_bytes != 0 && messages > 1 && bytes > settings.max_queued_bytes);
   };
-  while (is_over() && session.queue.drop_oldest_waiting() != 0) {
-    ++context_.counters.dropped_queue_full;
+  while (is_over()) {
+    bool is_notice = false;
+    if (const std::uint64_t number = is_bridge ? queue.find_oldest_waiting() : 0) {
+      if (!queue.at(number).message) fetch(lane, session, number);
+      const MessageRef message = queue.at(number).message;
+      if (!message) return;  // The notice needs its topic. on_fetched() touches the session again.
+      is_notice = mqtt::is_drop_notice(message->view().properties, message->view().payload);
+      queue_drop_notice(context_, lane, session, message->view(), number);
+    }
+    if (queue.drop_oldest_waiting() == 0) return;
+    if (!is_notice) ++context_.counters.dropped_queue_full;
   }
+}
+
+void LaneQueues::notify_full_bridges(const hop::PublishTo& publish, UnitDraft& unit) {
+  const MessageView& view = publish.message.message->view();
+  LaneState* pending = nullptr;
+  for (const Delivery& delivery : publish.deliveries) {
+    if (delivery.kind != Route::Kind::session || (delivery.options & qos_bits) == 0) continue;
+    LaneState& lane = context_.led(delivery.place);
+    Session* const session = lane.find_session(delivery.owner);
+    if (session == nullptr || !takes_drop_notices(context_.settings, *session)) continue;
+    if (!over_limit(*session, view)) {
+      session->queue.forget_drop_notices();  // This message can make values fit again.
+    } else if (queue_drop_notice(context_, lane, *session, view, 0)) {
+      pending = &lane;
+    }
+  }
+  if (pending != nullptr) unit.follow_earlier(*pending);
 }
 
 void LaneQueues::deliver_now(Session& session, const Carried& message, const Delivery& delivery) {
@@ -79,7 +110,13 @@ bool LaneQueues::enqueue_one(LaneState& lane, const Delivery& delivery, const Me
   if (session == nullptr) return false;
   const bool lent = (delivery.options & lent_flag) != 0;  // A window of them at most.
   const std::size_t size = view.payload.size() + view.topic.size();
-  if (!lent && over_limit(*session, size)) return false;
+  if (mqtt::is_drop_notice(view.properties, view.payload) &&
+      !takes_drop_notices(context_.settings, *session))
+    return false;
+  if (!lent && over_limit(*session, view)) {
+    ++context_.counters.dropped_queue_full;
+    return false;
+  }
   const bool reuse = context_.settings.planted == PlantedFault::reuse_packet_id;
   const std::uint64_t number = reuse ? session->queue.last() + 1 : session->queue.reserve(size);
   references.push_back({session->number, number, delivery.options, delivery.subscription_ids});
@@ -137,6 +174,9 @@ void LaneQueues::on(hop::PublishTo& publish, LiveSink& live) {
   }
   UnitDraft unit{context_.units};
   const bool behind = context_.units.is_behind_failed(publish.reply);
+  if (context_.settings.can_be_gateway() && !context_.settings.drop_oldest &&
+      context_.room.sessions && !behind)
+    notify_full_bridges(publish, unit);
   bool refused = false;
   std::size_t at = 0;
   while (at < publish.deliveries.size()) {

@@ -58,8 +58,10 @@ class LaneQueues {
     arrived_.put({origin, context_.arrival_scope(lane)}) = true;
   }
   bool is_repeated(LaneState& lane, const hop::PublishTo& publish);
-  bool over_limit(const Session& session, std::size_t size);
-  void drop_oldest(Session& session);
+  bool over_limit(const Session& session, const storage::MessageView& view) const;
+  void drop_oldest(LaneState& lane, Session& session);
+  // Queues notices for the bridges that a limit keeps the message from. `unit` will follow them.
+  void notify_full_bridges(const hop::PublishTo& publish, UnitDraft& unit);
   bool enqueue_one(LaneState& lane, const Delivery& delivery, const storage::MessageView& view,
                    std::vector<storage::Reference>& references);
   // `references` is null if nothing may be queued now.

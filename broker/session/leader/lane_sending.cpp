@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/session/leader/bridge_queue.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "broker/session/state/publisher_affinity.hpp"
 #include "storage/base/check.hpp"
@@ -49,7 +50,7 @@ void LaneQueues::end_turn() {
     parts_.filters.go_on(lane, *session);
     if (session->group) parts_.groups.dispatch(lane, *session);
     if (session->connection != 0 && !has_stopped_) pump(lane, *session);
-    if (context_.settings.drop_oldest) drop_oldest(*session);
+    if (context_.settings.drop_oldest) drop_oldest(lane, *session);
     if (!session->lent.empty() && session->connection != 0) parts_.groups.settle_lent(*session);
     if (!session->lent.empty() && session->connection == 0)
       parts_.groups.give_back_lent(lane, *session);
@@ -139,6 +140,8 @@ bool LaneQueues::send_waiting(LaneState& lane, Session& session, std::uint64_t n
                                               : !is_command && session.queue.surely_sent(number);
   if (!begun && entry.message->expired(context_.store_now)) {
     ++context_.counters.dropped_expired;
+    if (takes_drop_notices(context_.settings, session))
+      queue_drop_notice(context_, lane, session, entry.message->view(), number);
     session.queue.drop(number);
     if (is_command) session.commands.erase(command);
     return true;

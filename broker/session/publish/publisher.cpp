@@ -12,6 +12,7 @@
 #include "broker/session/hop/live_batch.hpp"
 #include "broker/session/hop/subscription_options.hpp"
 #include "broker/session/publish/direct_router.hpp"
+#include "broker/session/publish/drop_notice.hpp"
 #include "broker/session/publish/replicated_router.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/check.hpp"
@@ -112,16 +113,22 @@ bool Publisher::has_rule(BytesView topic) {
   return std::ranges::count(matches_.routes, Route::Kind::rule, &Route::kind) != 0;
 }
 
-void Publisher::report_discarded(const MessageView& view, const TopicClass& topic) {
+bool Publisher::report_discarded(const MessageView& view, const TopicClass& topic,
+                                 const Route& from, const Waiter& waiter) {
   match(view.topic);
+  merge_owners();
+  const bool has_bridges = !drop_notice_clients(settings_).empty();
   std::vector<std::size_t> places;
   for (const Route& route : matches_.routes) {
     if (route.kind == Route::Kind::rule) places.push_back(static_cast<std::size_t>(route.owner));
+    // Only its lane knows whether a session is that of a bridge.
+    if (has_bridges && route.kind == Route::Kind::session && !route.same_owner(from))
+      add_target(view, route, drop_notice_qos);
   }
-  for (hop::StreamAppend& notice : rules_.report_discarded(places, topic, view)) {
-    const Place place = settings_.leader_of(notice.lane);
-    if (place != nowhere) output_.hops[place].emplace_back(std::move(notice));
-  }
+  discarded_ = rules_.report_discarded(places, topic, view);
+  Open open;
+  open.waiter = waiter;
+  return hand_on(view, make_drop_notice(view), from, Attempt::only, false, std::move(open));
 }
 
 bool Publisher::has_durable_target(const MessageView& view, const TopicClass& topic) {
@@ -255,6 +262,10 @@ void Publisher::send(const MessageView& view, const MessageRef& kept, Repeat rep
       put_in_lane(append.lane, std::move(append));
   }
   rule_hits_.clear();
+  for (hop::StreamAppend& notice : std::exchange(discarded_, {})) {
+    const LaneId lane = notice.lane;
+    put_in_lane(lane, std::move(notice));
+  }
   if (command_reply_) {
     const LaneId lane = cluster::lane_of(command_reply_->device);
     put_in_lane(lane, std::move(*command_reply_));

@@ -55,7 +55,9 @@ class Publisher {
   // What the next publish also says of a command; it is done when that is on disk, too.
   void add_command_reply(hop::CommandReply reply) { command_reply_ = std::move(reply); }
   // For an authorized message that is discarded: makes the state that it was for unfit for guards.
-  void report_discarded(const storage::MessageView& view, const TopicClass& topic);
+  // Bridges get a drop notice. Returns true if on_published() will follow.
+  bool report_discarded(const storage::MessageView& view, const TopicClass& topic,
+                        const Route& from, const Waiter& waiter);
   bool is_wanted(BytesView topic);       // By anybody.
   bool has_subscriber(BytesView topic);  // Rules do not count.
   bool has_rule(BytesView topic);
@@ -150,6 +152,7 @@ class Publisher {
   const TopicClass* appended_ =
       nullptr;  // Set during publish() if the topic itself asks for an append.
   std::optional<hop::CommandReply> command_reply_;
+  std::span<hop::StreamAppend> discarded_;  // Set during report_discarded().
   RemoteTargets remote_;
   MissedPublishes missed_live_;
   LiveOnce live_once_;

@@ -209,7 +209,7 @@ void SessionQueue::drop(std::uint64_t number) {
   finish(number);
 }
 
-std::uint64_t SessionQueue::drop_oldest_waiting() {
+std::uint64_t SessionQueue::find_oldest_waiting() {
   // Of a session nobody is attached to, what was sent may go too, or it would keep a place for all
   // that is dropped behind it. Not at QoS 2: the client may know it, and remembers its id.
   const bool away = window_ == 0;
@@ -222,11 +222,17 @@ std::uint64_t SessionQueue::drop_oldest_waiting() {
   for (std::uint64_t number = std::max(begin, open.dropped_through + 1); number <= last_;
        ++number) {
     if (!may_go(at(number))) continue;
-    open.dropped_through = number;
-    drop(number);
+    open.dropped_through = number - 1;
+    at(number).state = State::waiting;
     return number;
   }
   return 0;
+}
+
+std::uint64_t SessionQueue::drop_oldest_waiting() {
+  const std::uint64_t number = find_oldest_waiting();
+  drop(number);
+  return number;
 }
 
 // It is no longer on its way.

@@ -18,6 +18,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <vector>
 
 #include "storage/base/clock.hpp"
@@ -64,6 +65,13 @@ class SessionQueue {
   void rewind() {
     reserved_ = last_;
     if (backlog_.is_allocated()) backlog_.edit().reserved_bytes = 0;
+    forget_drop_notices();
+  }
+  // Of a bridge's queue: by topic, the number of its last drop notice.
+  using DropNotices = std::map<Bytes, std::uint64_t>;
+  DropNotices& drop_notices() { return backlog().drop_notices.edit(); }
+  void forget_drop_notices() {
+    if (backlog_.is_allocated()) backlog_.edit().drop_notices.reset();
   }
   std::uint64_t last() const { return last_; }
   std::uint64_t acked_through() const { return acked_through_; }
@@ -110,8 +118,9 @@ class SessionQueue {
   bool on_pubrec(std::uint64_t number);  // Then commit the cursor, then send PUBREL.
   bool on_pubcomp(std::uint64_t number);
   void drop(std::uint64_t number);  // Expired, cancelled, too large or over a limit.
-  // Drops the oldest entry that is not on its way to the client; 0 when there is none.
-  std::uint64_t drop_oldest_waiting();
+  // Returns the oldest entry that is not in flight, or 0. Its state is `waiting` afterwards.
+  std::uint64_t find_oldest_waiting();
+  std::uint64_t drop_oldest_waiting();  // Drops that entry too.
 
   // True when the cursor on disk is behind; urgent when a PUBREL waits for it.
   bool cursor_dirty() const { return dirty_; }
@@ -136,7 +145,7 @@ class SessionQueue {
     std::uint64_t next = 1;
     std::uint64_t surely_sent_through = 0;
     std::uint64_t moved_through = 0;    // All that is done, sent or released is at or below it.
-    std::uint64_t dropped_through = 0;  // Where drop_oldest_waiting() goes on.
+    std::uint64_t dropped_through = 0;  // Where find_oldest_waiting() goes on.
     std::uint64_t bytes = 0;
     std::uint64_t reserved_bytes = 0;  // About: a command's do not count.
     std::size_t in_flight = 0;
@@ -144,6 +153,7 @@ class SessionQueue {
     std::size_t done_ahead = 0;  // Done entries above acked_through_.
     Lazy<std::vector<std::vector<std::uint32_t>>> id_lists;
     Lazy<std::vector<std::uint64_t>> releasing;
+    Lazy<DropNotices> drop_notices;
   };
 
   Backlog& backlog() {

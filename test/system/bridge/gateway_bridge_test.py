@@ -10,10 +10,11 @@ import pytest
 from cluster_actions import await_problem, naru
 from command_devices import await_command, reply, report, send_command, take_commands
 from mobile_link import MobileLink
+from mosquitto_server import free_port
 from narud_server import DEFAULT_SECTIONS, ROOT, STATE_RULE, Server, let_pass, wait_until
 from raw_mqtt import V5, Kind, Will, keep, let_quiet
 from small_disk import SmallDisk
-from stepped_clock import SteppedClock
+from stepped_clock import SteppedClock, cut_power
 from stored_reports import send_reports, stored_numbers
 
 PAGE = (ROOT / "deploy/guide/pi-in-a-car.md").read_text()
@@ -450,3 +451,84 @@ def test_a_program_that_returns_gets_only_the_current_delta(centre, pi, join, de
     let_pass(1)
     program = join(pi.restart() if reboots else pi, V5, device, **keep(V5))
     assert json.loads(program.take().payload)["delta"] == {"heat": 21}
+
+
+@pytest.mark.unsanitized
+def test_a_clock_that_is_set_back_dates_no_report_late(centre, link, pi, join):
+    link.uplink.clear()
+    clock = SteppedClock(pi)
+    drive(pi.restart(), join, 1)
+    let_pass(1.5)
+    clock.set(-2)
+    drive(pi, join, 2)
+    let_pass(1)
+    link.uplink.set()
+    times = {speed: at for at, speed in await_speeds(centre, 2)[0]}
+    assert times[2] - times[1] > 1000
+
+
+@pytest.mark.unsanitized
+def test_the_centre_dates_the_boots_of_a_pi_without_ntp(start_broker, start_pi, join, tmp_path):
+    (tmp_path / "acl").write_text(ACL)
+    settings = f"acl_file {tmp_path}/acl\nlistener {free_port()} 127.0.0.1"
+    centre = start_broker(settings, DEFAULT_SECTIONS + STATE_RULE)
+    pi = start_pi(centre.port)
+    SteppedClock(pi)
+    centre.terminate()
+    for speed in 1, 2:  # The second boot has no coverage.
+        drive(pi, join, speed)
+        cut_power(pi)
+        if speed == 2:
+            SteppedClock(centre).set(3000 * 86_400)  # Longer than the uptime of this machine.
+            reader = join(centre.start(), username="car1")
+            reader.subscribe("vehicles/car1/telemetry", 1)
+        pi.start()
+    dated, undated = (str(reader.take(30).properties) for _ in range(2))
+    assert abs(int(re.search(r"naru-time\D+(\d+)", dated)[1]) / 1000 - time.time()) < 900
+    assert "naru-undated" in undated and "naru-undated" not in dated
+
+
+@pytest.mark.parametrize(
+    ("limit", "speed_place", "numbers"),
+    [
+        ("message_size_limit 100", 2, [0, 1, 2, 3]),
+        ("max_queued_messages 2", 4, [0, 1]),
+        ("max_queued_messages 2\nqueue_drop oldest", 0, [2, 3]),
+        ("", 2, [0, 1, 2, 3]),  # It expires.
+    ],
+)
+def test_a_report_that_the_pi_drops_fails_guards(
+    centre, link, start_pi, join, limit, speed_place, numbers
+):
+    report(centre, "car1", speed=0)
+    pi = start_pi(link.port, settings=limit)
+    link.uplink.clear()
+    sensor, topic = join(pi.restart()), "vehicles/car1/telemetry"
+    reports = [("vehicles/car1-door/telemetry", json.dumps({"n": n}), {}) for n in range(4)]
+    expiry = {} if limit else {"message_expiry_interval": 0}
+    reports.insert(speed_place, (topic, '{"speed": 80}' + " " * 100, expiry))
+    for name, payload, properties in reports:
+        sensor.publish(name, payload, 1, properties=properties)
+    if "oldest" in limit:
+        wait_until(lambda: pi.counter("dropped_queue_full") == 3)
+    else:
+        pi.restart()
+    link.uplink.set()
+    wait_until(lambda: "naru-dropped" in centre.log() and not pi.session("local.car1")["queued"])
+    send_command(centre, "car1", "c", guard=STOPPED)
+    await_command(centre, "car1", "c", "rejected")
+    assert (stored_numbers(centre), pi.records("dead-letter")) == (numbers, [])
+
+
+def test_a_guarded_command_crosses_a_slow_link_while_reports_flow(centre, link, pi, join):
+    report(centre, "car1", speed=0)
+    program, sensor = take_commands(join(pi, V5, "car1")), join(pi)
+    send_command(centre, "car1", "c", guard=STOPPED)
+    link.delay = 1.1
+
+    def has_command():
+        sensor.publish("vehicles/car1/telemetry", b'{"tyre": 2}', 1)
+        let_pass(0.4)
+        return let_quiet(program)
+
+    wait_until(has_command, 30)

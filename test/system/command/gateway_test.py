@@ -235,3 +235,27 @@ def test_the_devices_user_replies_under_another_client_id(start_broker, join, tm
     wait_until(lambda: "a reply needs a state" in naru(node, "cmd", "show", "car", "c"))
     reply(script, message, "succeeded")
     assert "queued_reason" not in await_command(node, "car", "c", "succeeded")
+
+
+@pytest.mark.parametrize("sent_at", ["-5000", "-5e3", "-99999999999999", "never", "9999999"])
+def test_a_clients_clock_makes_no_value_fresher(centre, join, sent_at):
+    car = take_commands(join(centre, V5, "car"))
+    car.publish("$gateway/car/clock", b"", 1, False, [("user_property", ("$t", "0"))])
+    claims = [("$t", sent_at), ("naru-time", "9e12"), ("naru-before", "9e12")]
+    claims += [("naru-age", "0")] if sent_at.isdigit() else []
+    properties = [("user_property", each) for each in claims]
+    car.publish("vehicles/car/telemetry", b'{"speed": 0}', 1, False, properties)
+    state = centre.get("/v1/devices/car/state")
+    assert state["metadata"]["reported"]["speed"] <= state["updated_at"] + 1000
+    send_command(centre, "car", "c", guard=STOPPED)
+    await_command(centre, "car", "c", "rejected")
+
+
+def test_a_drop_notice_is_stored_before_its_acknowledgement(centre, join):
+    report(centre, "car", speed=0)
+    notice = [("user_property", ("naru-dropped", "1"))]
+    assert join(centre).publish("vehicles/car/telemetry", b"", 1, False, notice).code == 0x83
+    centre.crash_and_restart()
+    take_commands(join(centre, V5, "car"))
+    send_command(centre, "car", "c", guard=STOPPED)
+    await_command(centre, "car", "c", "rejected")
