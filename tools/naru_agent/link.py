@@ -13,6 +13,7 @@ import json
 import logging
 import random
 import time
+from collections.abc import Callable
 from typing import Any
 
 from paho.mqtt.client import MQTTMessage
@@ -54,13 +55,16 @@ class Sender(abc.ABC):
             self._remove(done)
         return not self._in_flight
 
-    def send_next(self) -> None:
-        """Call it when nothing is in flight. A command may have to wait for these messages."""
+    def send_next(self, may_send: Callable[[Message], bool] = lambda _: True) -> None:
+        """Fills the window. A command may have to wait for these messages."""
         if time.monotonic() < self._paused_until:
             return
         room = WINDOW_BYTES
         for message in self._store.oldest(self._of_readings, WINDOW):
-            self._in_flight[self._publish(message)] = message
+            if message not in self._in_flight.values():
+                if not may_send(message):
+                    break
+                self._in_flight[self._publish(message)] = message
             if (room := room - len(message.payload)) <= 0:
                 break
 
@@ -99,9 +103,15 @@ class ReadingSender(Sender):
         super().__init__(settings, store, client)
         self.backlog, self._clock = Backlog(store), BrokerClock(client, settings.device)
 
-    def send_next(self) -> None:
+    def settle(self) -> bool:
+        """Returns True if only live readings are in flight."""
+        super().settle()
+        self.backlog.sent_live &= set(self._in_flight.values())
+        return len(self.backlog.sent_live) == len(self._in_flight)
+
+    def send_next(self, may_send: Callable[[Message], bool] = lambda _: True) -> None:
         if self._clock.advance():
-            super().send_next()
+            super().send_next(may_send)
 
     def _remove(self, messages: list[Message]) -> None:
         if not self.backlog.is_live(messages[0]):
@@ -110,10 +120,15 @@ class ReadingSender(Sender):
 
     def _publish(self, message: Message) -> int:
         topic, payload = self._settings.topic("telemetry"), dated_payload(message)
-        age = self._clock.state_age(self.backlog.taken_ms(message), self.backlog.is_live(message))
+        backlog = self.backlog
+        backlog.sent_ms = clock.uptime_ms()
+        if is_live := backlog.is_live(message):
+            backlog.sent_live |= {message}
+        age = self._clock.state_age(backlog.taken_ms(message), is_live)
+        age += backlog.state_date(message)
         properties = make_properties(PacketTypes.PUBLISH, UserProperty=age)
         if not self._client.fits(topic, payload, properties):
-            # The broker rejects this notice as too large, and its guards distrust the older values.
+            # The broker rejects this notice, and its guards distrust the older values.
             payload = ""
             properties = make_properties(PacketTypes.PUBLISH, UserProperty=("naru-dropped", "1"))
         return self._client.publish(topic, payload, 1, properties=properties).mid
@@ -130,7 +145,7 @@ class Connection:
         self._client = client = Client(settings.device)
         readings = ReadingSender(settings, store, client)
         self._confirmer = Confirmer(client, settings.device, readings.backlog)
-        self._senders = [ReplySender(settings, store, client), readings]
+        self._replies, self._readings = ReplySender(settings, store, client), readings
         self._unacknowledged: collections.deque[tuple[int, concurrent.futures.Future[None]]]
         self._unacknowledged = collections.deque()
         client.on_connect, client.on_subscribe = self._on_connect, self._on_subscribe
@@ -164,11 +179,15 @@ class Connection:
             packet_id, handling = self._unacknowledged.popleft()
             handling.result()  # An error of the store ends the agent; any OSError, the connection.
             self._client.acknowledge(packet_id)
-        idle = [sender for sender in self._senders if sender.settle()]
+        are_settled = self._replies.settle(), self._readings.settle()
+        self._confirmer.settle()
         if not self._confirmer.is_waiting:
-            for sender in idle:
-                sender.send_next()
-        elif idle == self._senders:
+            self._replies.send_next()
+            self._readings.send_next()
+            return
+        # Live readings go on, or each confirmation on a slow link would leave a new backlog.
+        self._readings.send_next(self._readings.backlog.is_live)
+        if all(are_settled):
             self._confirmer.send_request()
 
     def _on_connect(self, _client: Any, _user: Any, _flags: Any, reason: Any, limits: Any) -> None:

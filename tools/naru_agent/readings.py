@@ -15,16 +15,15 @@ import sys
 import threading
 from collections.abc import Iterable
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from . import clock
 from .settings import Settings
-from .store import Message, Store
+from .store import TIME_FIELD, Message, Store
 
 LINE_BYTES = 65536
 CLIENTS_MAX = 32
 LIVE_MS = 1000  # An older reading states its age, so that no guard takes it for the present.
-TIME_FIELD = "measured_at"
 
 
 def age_ms(reading: Message) -> int | None:
@@ -35,35 +34,55 @@ def age_ms(reading: Message) -> int | None:
     return now - reading.time_ms if now and reading.time_ms else None
 
 
+class Boot(NamedTuple):
+    """When an earlier boot began, at the latest."""
+
+    uptime_ms: int  # On the scale of this boot, so it is negative.
+    time_ms: int | None
+    is_dated: bool  # Cleared if only the later boots limit these times.
+
+
 class Backlog:
     """The ages of the readings that the broker lacks. Belongs to one connection."""
 
     def __init__(self, store: Store) -> None:
         self._store = store
         self.late_ack_ms: int | None = None  # The uptime at the last PUBACK of an old reading.
+        self.sent_ms = 0  # The uptime at which the last reading was sent.
+        # Those in flight that were live when they were sent. A later request arrives after them.
+        self.sent_live: frozenset[Message] = frozenset()
 
     @functools.cached_property
-    def _boot_starts_ms(self) -> dict[str, int]:
+    def _boots(self) -> dict[str, Boot]:
         """Each boot has ended before the next one began."""
-        starts, start, now = {}, 0, clock.trusted_time_ms()
+        boots, start = {}, 0
+        date: int | None = None
         for boot_id, length_ms, booted_at in self._store.earlier_boots():
             start -= length_ms
-            if now and booted_at:
-                start = min(start, booted_at - now + clock.uptime_ms())
-            starts[boot_id] = start
-        return starts
+            date = booted_at or (date and date - length_ms)
+            boots[boot_id] = Boot(start, date, booted_at is not None)
+        return boots
+
+    def state_date(self, reading: Message) -> list[tuple[str, str]]:
+        """Returns the user properties that stand for the time in which the device was off."""
+        if reading.boot_id == clock.BOOT_ID:
+            return []
+        boot = self._boots[reading.boot_id]
+        limit = [("naru-before", str(boot.time_ms + reading.uptime_ms))] if boot.time_ms else []
+        return limit if boot.is_dated else [*limit, ("naru-undated", "1")]
 
     def taken_ms(self, reading: Message) -> int:
         """Returns the latest possible uptime of a reading, which is negative before this boot."""
         is_earlier = reading.boot_id != clock.BOOT_ID
-        return reading.uptime_ms + (self._boot_starts_ms[reading.boot_id] if is_earlier else 0)
+        return reading.uptime_ms + (self._boots[reading.boot_id].uptime_ms if is_earlier else 0)
 
     def is_live(self, reading: Message) -> bool:
         return reading.boot_id == clock.BOOT_ID and clock.uptime_ms() - reading.uptime_ms < LIVE_MS
 
     def has_reading(self, until_ms: int) -> bool:
-        """Returns True if a reading is left that was taken up to that uptime."""
-        oldest = self._store.oldest(True, 1)
+        """Returns True if a reading waits that was taken up to that uptime."""
+        sent = self.sent_live
+        oldest = set(self._store.oldest(True, len(sent) + 1)) - sent
         return any(one.boot_id != clock.BOOT_ID or one.uptime_ms <= until_ms for one in oldest)
 
 

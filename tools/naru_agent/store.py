@@ -11,6 +11,7 @@ from pathlib import Path
 from . import clock
 
 RUNS_KEPT = 10_000
+TIME_FIELD = "measured_at"
 MESSAGE_OVERHEAD = 128  # About what a row needs beside its payload.
 SCHEMA = """
 PRAGMA locking_mode = EXCLUSIVE;
@@ -71,13 +72,19 @@ class Store:
             return [Message(*row) for row in self._db.execute(query, (are_readings, count))]
 
     def earlier_boots(self) -> list[tuple[str, int, int | None]]:
-        """Returns the id, last uptime and Unix time of each boot with messages, newest first."""
+        """Returns the id, last uptime and Unix time of each boot with messages, newest first.
+
+        Without a synchronized clock, the times that its readings state date a boot.
+        """
         query = (
-            "SELECT boot_id, max(uptime_ms), min(time_ms - uptime_ms) FROM outbox"
+            "SELECT boot_id, max(uptime_ms), coalesce(min(time_ms - uptime_ms),"
+            " max(iif(stated BETWEEN 1e12 AND 1e13, CAST(stated AS INTEGER) - uptime_ms, NULL)))"
+            " FROM (SELECT *, iif(json_valid(payload), json_extract(payload, ?), NULL) AS stated"
+            " FROM outbox)"
             " WHERE boot_id != ? GROUP BY boot_id ORDER BY max(number) DESC"
         )
         with self._lock:
-            return self._db.execute(query, (clock.BOOT_ID,)).fetchall()
+            return self._db.execute(query, (f"$.{TIME_FIELD}", clock.BOOT_ID)).fetchall()
 
     def remove(self, messages: list[Message]) -> None:
         with self._lock, self._db:

@@ -411,3 +411,30 @@ def test_a_reading_can_take_longer_than_the_keep_alive(start_broker, agent):
         agent.take(json.dumps({"n": 1, "text": "x" * 60_000}))
         agent.take('{"n": 2}')
         wait_until(lambda: 2 in stored_numbers(broker), 60)
+
+
+@pytest.mark.parametrize("has_ntp", [False, True])
+def test_a_third_boot_keeps_an_undated_reading_before_a_dated_one(start_broker, agent, has_ntp):
+    broker = start_broker("", f"{DEFAULT_SECTIONS}{STATE_RULE}\ntime measured_at")
+    long_ago = 1_500_000_000_000
+    SteppedClock(agent)
+    agent.start(broker.port)
+    agent.close()
+    dated = json.dumps({"n": 2} if has_ntp else {"n": 2, "measured_at": long_ago})
+    rows = [('{"n": 1}', "first", None), (dated, "second", long_ago if has_ntp else None)]
+    with contextlib.closing(sqlite3.connect(agent.directory / "db")) as db, db:
+        db.executemany("INSERT INTO outbox VALUES (NULL, NULL, ?, ?, 60000, ?)", rows)
+    agent.start(broker.port)
+    wait_until(lambda: stored_numbers(broker) == [1, 2], 30)
+    assert broker.get("/v1/devices/car/state")["reported"]["n"] == 2
+
+
+def test_a_guarded_command_crosses_a_slow_link_while_readings_flow(centre, agent):
+    report(centre, "car", speed=0)
+    with contextlib.closing(MobileLink(centre.port)) as link:
+        agent.start(link.port)
+        agent.take('{"n": 0}')
+        wait_until(lambda: stored_numbers(centre), 30)
+        link.delay = 1.1
+        send(centre, "note", guard=STOPPED)
+        wait_until(lambda: agent.take('{"n": 1}') or let_pass(0.4) or agent.runs(), 30, "the run")
