@@ -4,6 +4,7 @@
 
 #include <boost/container/small_vector.hpp>
 
+#include "broker/mqtt/https_client_id.hpp"
 #include "broker/rules/functions.hpp"
 
 namespace naru::broker {
@@ -125,7 +126,7 @@ class Evaluation {
         const auto level = topic_level(scope_.message.topic, node.place);
         return level ? Value::of(*level) : Value{};
       }
-      case Op::client_id: return Value::of(scope_.message.sender);
+      case Op::client_id: return Value::of(mqtt::device_of_sender(scope_.message.sender));
       case Op::username:
         return scope_.message.user.empty() ? Value{} : Value::of(scope_.message.user);
       case Op::qos: return Value::of(std::int64_t{scope_.message.qos});

@@ -52,7 +52,8 @@ void add_unsearched_places(const storage::ErasureScope& scope, bool has_https_pu
     add("other_keys", "records that the device has sent under other keys need any_key");
   if (scope.any_key && has_https_publishes)
     add("other_keys",
-        "a publish over HTTPS has no client id, so only a rule's key names its device");
+        "a publish over HTTPS names no device if an earlier release took it, or if its "
+        "certificate does not decide the client id");
   if (!scope.is_whole())
     add("session", "the device keeps its queue, its will and its delayed publishes");
   add("queues", "other clients keep their queued messages until those are delivered");

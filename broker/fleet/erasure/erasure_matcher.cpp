@@ -6,6 +6,7 @@
 #include "broker/fleet/erasure/lane_erasures.hpp"
 #include "broker/fleet/erasure/stated_times.hpp"
 #include "broker/mqtt/age_claim.hpp"
+#include "broker/mqtt/https_client_id.hpp"
 #include "broker/rules/measurement_times.hpp"
 #include "broker/rules/takes_topic.hpp"
 
@@ -164,7 +165,7 @@ ErasureMatch ErasureMatcher::match_retained(const storage::MessageRef& message) 
   const storage::MessageView& view = message->view();
   if (view.stamp.received_at < scope_.from) return ErasureMatch::none;
   const bool is_named = has_topic_level(view.topic, scope_.device);
-  const bool is_sender = view.sender == scope_.device;
+  const bool is_sender = mqtt::device_of_sender(view.sender) == scope_.device;
   const Rule* const rule = find_mapping_rule(view);
   const bool is_mapped =
       rule != nullptr && (is_sender || scope_.is_whole() || rule->stream == state_stream);

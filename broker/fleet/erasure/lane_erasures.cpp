@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "broker/mqtt/https_client_id.hpp"
 #include "broker/rules/stream_note.hpp"
 #include "broker/text/percent.hpp"
 #include "storage/tables/schema.hpp"
@@ -57,13 +58,13 @@ bool is_audit_record(const storage::MessageView& message) {
 // A stream that has too many keys stores dead letters and events without one.
 Bytes owner_of_record(BytesView key, const storage::MessageView& message) {
   if (is_audit_record(message)) return audited_device(message.payload);
-  return Bytes{key.empty() ? message.sender : key};
+  return Bytes{mqtt::device_of_sender(key.empty() ? message.sender : key)};
 }
 
 bool is_of_device(const storage::ErasureScope& scope, BytesView key,
                   const storage::MessageView& message) {
   return owner_of_record(key, message) == scope.device ||
-         (scope.any_key && message.sender == scope.device);
+         (scope.any_key && mqtt::device_of_sender(message.sender) == scope.device);
 }
 
 bool is_blank_record(BytesView row) {
@@ -95,7 +96,8 @@ std::optional<Bytes> LaneErasures::blank(BytesView stream, std::uint64_t offset,
                  covers_position(*each.erasure, stream, offset, message.stamp.received_at);
         });
   };
-  if (!is_erased_with(owner_of_record(record->key, message)) && !is_erased_with(message.sender))
+  if (!is_erased_with(owner_of_record(record->key, message)) &&
+      !is_erased_with(mqtt::device_of_sender(message.sender)))
     return std::nullopt;
   message.topic = message.properties = message.payload = "";
   return storage::encode_row(

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/mqtt/bridge_path.hpp"
+#include "broker/mqtt/https_client_id.hpp"
 #include "broker/mqtt/varint.hpp"
 #include "broker/session/context/bridge_lock_id.hpp"
 #include "broker/session/context/device_names.hpp"
@@ -13,6 +14,7 @@
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/device_access.hpp"
 #include "broker/session/front/mount_point.hpp"
+#include "broker/session/front/name_ownership.hpp"
 #include "broker/session/front/negotiation.hpp"
 #include "broker/session/front/will.hpp"
 #include "cluster/lanes/lane_id.hpp"
@@ -259,7 +261,8 @@ ReasonCode Handshake::identify(Connection& c, const mqtt::Connect& connect,
       (ids.assigns_ids &&
        (c.is_v5() || (c.version == mqtt::Version::v3_1_1 && connect.clean_start)));
   if ((connect.client_id.empty() && is_chosen && !may_be_empty) ||
-      connect.client_id.size() > limits::client_id_bytes) {
+      connect.client_id.size() > limits::client_id_bytes ||
+      mqtt::device_of_sender(connect.client_id) != connect.client_id) {
     return ReasonCode::client_identifier_not_valid;
   }
   c.client_id = connect.client_id;
@@ -279,7 +282,7 @@ ReasonCode Handshake::identify(Connection& c, const mqtt::Connect& connect,
 void Handshake::attach(Connection& c, const mqtt::Connect& connect) {
   const ShardSettings& settings = context_.settings;
   if (c.client_id.empty()) {
-    const Bytes prefix = client_ids_of(gate_, c).assigned_prefix;
+    const Bytes prefix = choose_id_prefix(settings.fleet, gate_, c);
     c.client_id = new_client_id(settings, prefix, context_.rng);
   }
   c.lane = cluster::lane_of(c.client_id);

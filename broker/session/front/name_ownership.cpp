@@ -1,6 +1,10 @@
 // broker/session/front/name_ownership.cpp
 #include "broker/session/front/name_ownership.hpp"
 
+#include "broker/mqtt/https_client_id.hpp"
+#include "broker/session/front/connection_values.hpp"
+#include "storage/base/limits.hpp"
+
 namespace naru::broker {
 namespace {
 
@@ -11,7 +15,24 @@ Bytes registered_name(const DeviceCredentials& registry, const Connection& c) {
   return found ? found->name : Bytes{};
 }
 
+// Returns the client id that the credentials would give an MQTT client, or an empty string.
+BytesView certified_client_id(const FleetSettings& fleet, const Gate& gate, const Connection& c) {
+  using From = ClientIdRule::From;
+  const From from = gate.client_ids(c.peer.listener).from;
+  if (c.access.device() != nullptr || from == From::user) return c.identity;
+  const BytesView name = from == From::common_name ? c.peer.common_name() : BytesView{};
+  return certified_owner(fleet, name).empty() ? name : BytesView{};
+}
+
 }  // namespace
+
+Bytes choose_id_prefix(const FleetSettings& fleet, const Gate& gate, const Connection& c) {
+  const bool may_name_device = c.peer.names && c.peer.names->is_https && !c.access.is_claim();
+  const BytesView device = may_name_device ? certified_client_id(fleet, gate, c) : BytesView{};
+  if (device.empty() || device.size() + mqtt::https_id_suffix_bytes > limits::stream_key_bytes)
+    return client_ids_of(gate, c).assigned_prefix;
+  return Bytes{device}.append(mqtt::https_id_marker);
+}
 
 BytesView device_name_of(const FleetSettings& fleet, const Connection& c) {
   const bool is_program =

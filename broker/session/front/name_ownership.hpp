@@ -14,5 +14,7 @@ namespace naru::broker {
 BytesView device_name_of(const FleetSettings& fleet, const Connection& c);
 // Returns why the client must not have its client id or user name, or an empty string.
 BytesView find_name_conflict(const FleetSettings& fleet, const Gate& gate, const Connection& c);
+// Returns the start of the id that the broker assigns to the client. See https_client_id.hpp.
+Bytes choose_id_prefix(const FleetSettings& fleet, const Gate& gate, const Connection& c);
 
 }  // namespace naru::broker

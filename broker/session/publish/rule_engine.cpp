@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/mqtt/age_claim.hpp"
+#include "broker/mqtt/https_client_id.hpp"
 #include "broker/rules/part_list.hpp"
 #include "broker/session/context/message_expiry.hpp"
 #include "broker/session/hop/joined_report.hpp"
@@ -229,7 +230,8 @@ void RuleEngine::ingest(const TopicClass& target, const MessageView& received, R
     return mark_ingested(std::span{appends_}.subspan(earlier));
   }
   if (is_known && !received.sender.empty() && settings_.fleet.devices_per_lane != 0)
-    appends_.push_back(notice_of_unmerged(rule->name, received.sender, view, repeat));
+    appends_.push_back(
+        notice_of_unmerged(rule->name, mqtt::device_of_sender(received.sender), view, repeat));
   // A redrive gives the dead letter to the rule, if that writes to a stream.
   const char* const reason =
       is_known ? ": Basic Ingest cannot change device state" : ": there is no rule of this name";

@@ -164,3 +164,25 @@ def test_check_names_a_listener_where_clients_choose_their_thing(tmp_path):
         command = [narud_binary(), "--check", "-c", config, "--data", tmp_path]
         done = subprocess.run(command, capture_output=True, text=True, check=True)
         assert ("choose their id" in done.stdout + done.stderr) == is_named
+
+
+def test_an_erasure_finds_what_its_device_has_published_over_https(start_broker, fleet, join):
+    broker = start_broker(fleet.settings(), "stream log\nrule log\nfrom log/+\nto log\n"
+                          "stream orders\nrule orders\nfrom order\nkey ${id}\nto orders\n")
+    for name in "car", "van":
+        with https(fleet, broker, name) as post:
+            assert post(f"/topics/log/{name}?retain=true") == 200
+            for order in b'{"id": 7}', b"{}":
+                assert post("/topics/order", order) == 200
+
+    def counts():
+        return [len(broker.records(each)) for each in ("log", "dead-letter", "orders")]
+
+    assert counts() == [2, 2, 2]
+    erased = broker.api("DELETE", "/v1/devices/car")[1]["erased"]
+    assert counts() == [1, 1, 2] and (erased["records"], erased["retained_messages"]) == (2, 1)
+    assert broker.api("DELETE", "/v1/devices/car?any_key=true")[0] == 200
+    assert counts() == [1, 1, 1]
+    [record] = broker.records("log")
+    assert record["key"] == "van"
+    join(broker, V5, record["client_id"], expect_code=0x85)
