@@ -94,6 +94,7 @@ class Control {
   virtual std::vector<std::string> own_warnings() const { return {}; }
   // The operator vouches for the system clock.
   virtual void accept_clock() {}
+  virtual bool has_synchronized_clock() const { return false; }
   virtual FormatFacts format() const { return {}; }
   virtual std::uint32_t store_id() const { return 0; }  // For StreamCursor::store.
   virtual awaitable<StoreFacts> store_facts() = 0;

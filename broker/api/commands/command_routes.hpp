@@ -18,6 +18,7 @@ Answer cancel_command(Call call);
 Answer list_sender_commands(Call call);
 Answer cancel_sender_commands(Call call);
 Answer list_held_commands(Call call);
+Answer add_clock_warning(Call call, HttpResponse held);
 Answer release_held_commands(Call call);
 Answer cancel_held_commands(Call call);
 Json merge_held_commands(const std::vector<Json>& parts, const Query& query);

@@ -66,6 +66,8 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
   {"HeldCommands", "Held commands", R"(
     count!int Their number
     commands:[HeldCommand] Up to 1,000 of them
+    earliest_time:int By their stored ages, the present is not before this time
+    warnings:[str] Present if the broker's clock is not synchronized
     +Gaps)"},
   {"AbortThreshold", "When a campaign aborts", R"(
     failed_percent!int The share of failures among the results

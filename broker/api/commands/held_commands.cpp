@@ -9,11 +9,13 @@
 #include "broker/api/call/ask.hpp"
 #include "broker/api/call/lane_calls.hpp"
 #include "broker/api/call/list_page.hpp"
+#include "broker/api/call/query_times.hpp"
 #include "broker/api/commands/campaign_store.hpp"
 #include "broker/api/commands/command_routes.hpp"
 #include "broker/net/http/json_text.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "broker/shard/shard_core.hpp"
+#include "broker/text/time_text.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -26,10 +28,15 @@ Json held_on_shard(ShardCore& core) {
   const CommandHolds& holds = core.lanes().commands().holds();
   const CommandHolds::Names held = holds.names();
   Json part{{"count", held.size()}, {"commands", Json::array()}};
+  const StoreMillis now = core.lanes().context().store_now;
+  WallMillis earliest = 0;
   for (const auto& [device, id] : held) {
-    if (part["commands"].size() == held_listed_max) break;
     LaneState& lane = core.lanes().lane(cluster::lane_of(device));
     const CommandRow& row = *lane.ledger().find(device, id);
+    // Store time has measured how much of the lifetime has passed at least.
+    const StoreMillis left = row.expires_at - std::min(row.expires_at, now);
+    earliest = std::max(earliest, row.expires_wall - std::min(row.expires_wall, left));
+    if (part["commands"].size() == held_listed_max) continue;
     const bool is_restored = holds.reason(lane, row) == CommandHolds::Reason::restore;
     part["commands"].push_back({{"device", device},
                                 {"id", id},
@@ -38,6 +45,7 @@ Json held_on_shard(ShardCore& core) {
                                 {"expires_at", row.expires_wall},
                                 {"reason", is_restored ? "restore" : "clock"}});
   }
+  part["earliest_time"] = earliest;
   return part;
 }
 
@@ -60,7 +68,8 @@ Json held_campaign_part(const Campaign& campaign) {
                     {"name", command.value("name", "")},
                     {"created_at", campaign.created_at},
                     {"reason", "restore"}};
-  return {{"count", 1}, {"commands", Json::array({listed})}};
+  return {
+      {"count", 1}, {"commands", Json::array({listed})}, {"earliest_time", campaign.created_at}};
 }
 
 // Returns nothing if a change was not committed.
@@ -93,36 +102,37 @@ awaitable<std::optional<std::size_t>> decide_here(Control* control, bool release
   co_return *count;
 }
 
-// A command from the future proves that the clock cannot tell which commands have expired. All
-// nodes are asked before any decides, because a node that accepts its clock vouches for it to the
-// others.
-awaitable<bool> is_clock_before_commands(Control* control) {
-  constexpr WallMillis tolerance = 2'000;
-  auto listing = ask_all<Json>(control, held_on_shard);
-  std::vector<Json> parts = co_await std::move(listing);
-  auto asking = ask_others(control, "/v1/held-commands", "GET");
-  const OtherNodes others = co_await std::move(asking);
-  for (const OtherNodes::Told& each : others.told)
-    parts.push_back(parse_json(each.body).value_or(Json::object()));
-  const WallMillis latest = control->wall() + tolerance;
-  for (const Json& part : parts) {
-    for (const Json& command : part.value("commands", Json::array())) {
-      if (command.at("created_at").get<WallMillis>() > latest) co_return true;
-    }
-  }
-  co_return false;
+Bytes clock_text(WallMillis time) {
+  Bytes text;
+  append_iso_time(text, static_cast<std::int64_t>(time), 0);
+  return text;
+}
+
+// A slow clock cannot tell which commands have expired. All nodes are asked before any decides,
+// because a node that accepts its clock vouches for it to the others.
+awaitable<std::optional<HttpResponse>> refuse_slow_clock(const Call* call) {
+  constexpr WallMillis tolerance = 10'000;
+  const Result<WallMillis> of_caller = query_time(call->request.query, "now", 0);
+  if (!of_caller) co_return refuse(of_caller.error());
+  if (call->control->has_synchronized_clock()) co_return std::nullopt;
+  auto listing = call_lanes({call->derive("GET", "/v1/held-commands"), list_held_commands});
+  const LaneReplies replies = co_await std::move(listing);
+  const auto of_store =
+      merge_held_commands(replies.bodies(), {}).at("earliest_time").get<WallMillis>();
+  const WallMillis own = call->control->wall(), known = std::max(of_store, *of_caller);
+  if (known <= own + tolerance) co_return std::nullopt;
+  const char* const source = known == of_store ? "the stored commands prove " : "your clock shows ";
+  co_return refuse(409, "the broker's clock shows " + clock_text(own) + ", but " + source +
+                            clock_text(known) +
+                            ", so expired commands could be delivered; set or synchronize the "
+                            "clock, or cancel the commands");
 }
 
 Answer decide_everywhere(Call call, bool releases) {
   if (releases && !is_local(call.request)) {
-    auto checking = is_clock_before_commands(call.control);
-    const bool is_wrong = co_await std::move(checking);
-    if (is_wrong) {
-      co_return refuse(
-          409,
-          "the broker's clock shows a time before a held command was created, so expired commands "
-          "would be delivered; set the clock, or cancel the commands");
-    }
+    auto checking = refuse_slow_clock(&call);
+    std::optional<HttpResponse> refusal = co_await std::move(checking);
+    if (refusal) co_return std::move(*refusal);
   }
   auto deciding = decide_here(call.control, releases);
   const std::optional<std::size_t> own = co_await std::move(deciding);
@@ -144,8 +154,10 @@ Answer decide_everywhere(Call call, bool releases) {
 
 Json merge_held_commands(const std::vector<Json>& parts, const Query& /*query*/) {
   std::size_t count = 0;
+  WallMillis earliest = 0;
   std::vector<Json> commands;
   for (const Json& part : parts) {
+    earliest = std::max(earliest, part.value("earliest_time", WallMillis{0}));
     count += part.at("count").get<std::size_t>();
     commands.insert(commands.end(), part.at("commands").begin(), part.at("commands").end());
   }
@@ -153,7 +165,18 @@ Json merge_held_commands(const std::vector<Json>& parts, const Query& /*query*/)
     return std::pair{each.at("device").get<Bytes>(), each.at("id").get<Bytes>()};
   });
   commands.resize(std::min(commands.size(), held_listed_max));
-  return {{"count", count}, {"commands", commands}};
+  return {{"count", count}, {"commands", commands}, {"earliest_time", earliest}};
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
+Answer add_clock_warning(Call call, HttpResponse held) {
+  Json body = parse_json(held.body).value_or(Json::object());
+  if (body.value("count", 0) == 0 || call.control->has_synchronized_clock()) co_return held;
+  body["warnings"].push_back("the broker's clock is not synchronized and shows " +
+                             clock_text(call.control->wall()) +
+                             "; if it is slow, a release delivers expired commands");
+  held.body = dump(body);
+  co_return held;
 }
 
 Answer list_held_commands(Call call) {

@@ -6,7 +6,7 @@
 namespace naru::broker {
 
 Answer list_devices(Call call);
-Answer add_name_warnings(Call call, HttpResponse page);
+Answer list_unknown_names(Call call);
 Answer list_positions(Call call);
 Answer get_device(Call call);
 Answer get_state(Call call);

@@ -66,8 +66,9 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::device_schem
   {"Devices", "A page of devices", R"(
     devices![Device]
     next!str?
-    warnings:[str] With `check_names`: the fields and tags in `where` that no device has
     +Gaps)"},
+  {"UnknownNames", "The result of checking a condition", R"(
+    warnings![str] The fields, tags and excluded values that no device has)"},
   {"PresenceEvent", "The payload in the stream `presence` and under `$events/presence/`", R"(
     device!str The client id
     event!PresenceChange

@@ -59,19 +59,17 @@ Answer list_devices(Call call) {
   co_return reply(merge_devices(parts, call.request.query));
 }
 
-// The check can read every device, so it runs only on request, and only for the first page.
-Answer add_name_warnings(Call call, HttpResponse page) {
-  const Query& query = call.request.query;
-  const auto is_wanted = flag_parameter(query, "check_names");
-  if (!is_wanted) co_return refuse(is_wanted.error());
-  if (!*is_wanted || page.status != 200 || !text_parameter(query, "after").empty()) co_return page;
-  auto checking = warn_of_unknown_names(call.control, "where", text_parameter(query, "where"), "*");
+// GET /v1/unknown-names?where=
+Answer list_unknown_names(Call call) {
+  const Bytes where = text_parameter(call.request.query, "where");
+  auto validating = refuse_unknown_zones(call.control, where);
+  std::optional<HttpResponse> refusal = co_await std::move(validating);
+  if (refusal) co_return std::move(*refusal);
+  const Bytes& granted = call.request.grant.devices;
+  auto checking =
+      warn_of_unknown_names(call.control, "where", where, granted.empty() ? "*" : granted);
   const std::vector<Bytes> warnings = co_await std::move(checking);
-  if (warnings.empty()) co_return page;
-  std::optional<Json> body = parse_json(page.body);
-  if (!body) co_return page;
-  (*body)["warnings"] = warnings;
-  co_return reply(*body);
+  co_return reply(Json{{"warnings", warnings}});
 }
 
 // GET /v1/positions?find=&where=&tag=&after=

@@ -26,7 +26,6 @@ constexpr auto parameter_rows = std::to_array<ParameterSchema>({
   {"any_key", "bool", "Also erase the records that the device has published under other keys"},
   {"bbox", "str", "Only shapes in WEST,SOUTH,EAST,NORTH, in degrees"},
   {"client", "str", "Only this client"},
-  {"check_names", "bool", "Warn of fields and tags in `where` that no device has"},
   {"connected", "bool", "Only those that are connected, or only those that are offline"},
   {"consumer", "str", "Without `from`, start at this consumer's position"},
   {"device", "str", "Only this device"},
@@ -47,6 +46,7 @@ constexpr auto parameter_rows = std::to_array<ParameterSchema>({
   {"name", "str", "Only commands with this name, or the certificates of this device or claim"},
   {"near", "str", "Only ids that differ from this by one slip of typing at most"},
   {"node", "int", "A node's number"},
+  {"now", "str", "The caller's time, in Unix milliseconds or ISO 8601"},
   {"of", "str", "Only the lane of this client id or stream key"},
   {"open", "bool", "Only commands that have not ended"},
   {"order", "TimeOrder", "`asc` by default"},
@@ -73,6 +73,7 @@ constexpr auto parameter_rows = std::to_array<ParameterSchema>({
   {"trip", "str", "Only this kind of trip"},
   {"version", "int", "Wait until the command's version exceeds this"},
   {"wait", "int", "Seconds to wait, at most 60"},
+  {"where", "str", "The condition to check", "listUnknownNames"},
   {"where", "str", "Only devices that satisfy this condition"},
 });
 // clang-format on

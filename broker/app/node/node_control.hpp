@@ -50,6 +50,7 @@ class NodeControl final : public Control {
   std::vector<std::string> own_problems() const override { return node_.own_problems(); }
   std::vector<std::string> own_warnings() const override { return node_.own_warnings(); }
   void accept_clock() override { node_.clock.accept(); }
+  bool has_synchronized_clock() const override { return is_clock_synchronised(); }
   FormatFacts format() const override { return node_.membership.format->facts(); }
   std::uint32_t store_id() const override;
   awaitable<StoreFacts> store_facts() override;

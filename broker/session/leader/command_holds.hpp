@@ -46,7 +46,10 @@ class CommandHolds {
   static storage::Body record_of_hold(const CommandRow& command, WallMillis backup_at);
 
   void begin(const Start& start) { start_ = start; }
-  void trust_clock() { start_.doubts_clock = false; }
+  void trust_clock() {
+    start_.doubts_clock = false;
+    is_clock_trusted_ = true;
+  }
   bool is_from_earlier_run(const CommandRow& command) const;
   // Returns true if an inherited command may have missed some downtime, here or on a peer.
   bool may_be_overdue(const CommandRow& command, const ShardSettings& settings) const;
@@ -71,6 +74,7 @@ class CommandHolds {
 
   DeviceRows& rows_;
   Start start_;
+  bool is_clock_trusted_ = false;  // Set by trust_clock(); never cleared.
   LaneLocal<Names> names_;
 };
 

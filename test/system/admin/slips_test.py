@@ -141,15 +141,28 @@ def test_the_api_names_the_fields_of_a_definition_that_no_device_has(site):
 def test_a_session_alone_is_no_device_that_could_have_a_name(start_broker, join):
     node = start_broker("max_devices 0")
     join(node, V5, "backend", **keep(V5)).disconnect()
-    assert "warnings" not in node.get("/v1/devices?check_names=true&where=sped>0")
+    assert node.get("/v1/unknown-names?where=sped>0")["warnings"] == []
 
 
-def test_a_guard_that_cannot_be_checked_gets_a_warning(start_broker):
+def test_a_guard_is_checked_against_the_devices_of_the_token(start_broker):
     node = start_broker(with_api())
-    remote = "--url", ApiClient(node).url, "--token", create_token(node, "commander", devices="c*")
-    done = run_naru(node, *remote, "cmd", "send", "car", "stop", "--guard", "status != 'Rented'")
-    assert done.returncode == 0
-    assert "guard: its names and values were not checked" in done.stderr
+    report(node, "car", status="rented")
+    report(node, "van", load=1)
+
+    def warnings(token, guard):
+        done = run_naru(node, "--url", ApiClient(node).url, "--token", token,
+                        "cmd", "send", "car", "stop", "--guard", guard, "--guard-age", "60")
+        assert done.returncode == 0
+        return "".join(line for line in done.stderr.splitlines() if "guard:" in line)
+
+    depot = create_token(node, "commander", devices="c*")
+    assert warnings(depot, "status != 'rented'") == ""
+    assert "has status = 'Rented'" in warnings(depot, "status != 'Rented'")
+    assert "no device matching 'c*' has the field 'load'" in warnings(depot, "load = 0")
+    # The check would reveal values from before this token's time.
+    renter = create_token(node, "commander", "renter", devices="car", commands=["stop"],
+                          **{"from": 1_700_000_000_000})
+    assert "guard: its names and values were not checked" in warnings(renter, "status != 'rented'")
 
 
 def test_cancelling_a_command_that_was_sent_gets_a_warning(site, join):

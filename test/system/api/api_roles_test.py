@@ -46,6 +46,7 @@ ROUTES_BY_ROLE = {
         GET /v1/nodes
         GET /v1/openapi.json
         GET /v1/positions
+        GET /v1/unknown-names
         GET /v1/retained
         GET /v1/routes
         GET /v1/rules
@@ -215,7 +216,7 @@ def test_a_device_pattern_permits_only_calls_about_its_devices(broker):
     api = client_of(broker, "admin", "vans", devices="van-*")
     for (method, pattern), role in ROUTES.items():
         if role == "none" or pattern in ("/v1/openapi.json", "/v1/identity", "/v1/open-alerts",
-                                         "/v1/open-trips"):
+                                         "/v1/open-trips", "/v1/unknown-names"):
             api.request(method, pattern).expect(200)
             continue
         assert "limited to the devices 'van-*'" in api.request(method, path_of(pattern)).error(403)

@@ -97,7 +97,7 @@ def test_every_node_is_searched_and_any_node_starts_the_selection(cluster):
     where = "tyres is null and load is null and tag('depot') is null and stauts is null"
     for node in cluster.nodes:
         dry_run = post(node, dry_run=True, where=where)
-        listed = node.get(f"/v1/devices?check_names=true&where={where.replace(' ', '%20')}")
+        listed = node.get(f"/v1/unknown-names?where={where.replace(' ', '%20')}")
         assert len(dry_run["warnings"]) == 1 and "'stauts'" in dry_run["warnings"][0]
         assert listed["warnings"] == dry_run["warnings"]
     report(cluster.nodes[0], "car-00", load=1)

@@ -2,10 +2,11 @@
 
 import contextlib
 import json
+import shutil
 
 import pytest
 
-from cluster_actions import await_format, await_problem, metric, names_on, naru
+from cluster_actions import await_format, await_problem, metric, names_on, naru, run_naru
 from command_devices import await_command, send_command, take_commands
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, let_pass, wait_until
 from raw_mqtt import V5, keep
@@ -62,6 +63,33 @@ def test_commands_wait_after_a_start_with_a_clock_that_went_back(pi, join, decis
     assert next_command(car) == "long"
     await_command(pi, "car", "short", "expired")
     assert pi.status()["health"] == "green"
+
+
+@pytest.mark.parametrize("option", ["auto", "always"])
+def test_a_slow_clock_releases_no_expired_command_after_a_restore(pi, join, tmp_path, option):
+    pi.settings += f"\ndowntime_counts {option}"
+    pi.set_clock(-10 * HOUR)
+    send_command(pi.start(), "car", "short", expires_s=5 * HOUR)
+    send_command(pi, "car", "long", expires_s=20 * HOUR)
+    pi.terminate()
+    pi.set_clock(-8 * HOUR, has_ntp=True)
+    send_command(pi.start(), "van", "ended")
+    assert pi.api("DELETE", "/v1/devices/van/commands/ended")[0] == 200
+    naru(pi, "store", "backup", tmp_path / "backup")
+    pi.kill9()
+    shutil.rmtree(pi.data)
+    naru(pi, "store", "restore", tmp_path / "backup", "--data", pi.data, "--hold-commands")
+
+    pi.set_clock(-9 * HOUR)  # After the creation, and before the backup.
+    assert pi.start().api("POST", "/v1/held-commands/release")[0] == 409
+    pi.set_clock(-7 * HOUR)
+    assert "not synchronized" in run_naru(pi, "held").stderr
+    assert "your clock shows" in run_naru(pi, "held", "--release").stderr
+    pi.set_clock(0)
+    status, answer = pi.api("POST", "/v1/held-commands/release")
+    assert status == 200 and "not synchronized" in answer["warnings"][0]
+    assert next_command(take_commands(join(pi, V5, "car"))) == "long"
+    await_command(pi, "car", "short", "expired")
 
 
 def test_a_hold_outlives_a_restart_at_format_version_2(pi):

@@ -81,7 +81,7 @@ def test_a_command_is_sent_once_and_only_on_purpose(site, open_tab, join):
     page.get_by_label("Guard").focus()
     for _ in range(3):  # The key repeats.
         page.keyboard.down("Enter")
-        expect(page.get_by_role("dialog")).to_contain_text("were not checked")
+        expect(page.get_by_role("dialog")).to_contain_text("has status = 'Rented'")
     page.keyboard.up("Enter")
     assert site.get("/v1/devices/car1/commands")["commands"] == []
 

@@ -4,6 +4,7 @@
 // clock.
 #include <CLI/CLI.hpp>
 
+#include "storage/base/clock.hpp"
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/confirmation.hpp"
@@ -39,19 +40,19 @@ Outcome run_held(ControlClient& broker, bool json, const HeldOptions& options) {
   if (decides && options.confirmation.is_needed()) {
     const auto listed = broker.get(path);
     if (!listed) return listed.error();
+    if (options.releases) print_warnings(*listed);
     const auto meant = options.confirmation.require(
         count_text(find_member(*listed, "count"), "held command") +
-        (options.cancels
-             ? " would be cancelled"
-             : " would be released; expiry goes by the broker's clock, so check that first"));
+        (options.cancels ? " would be cancelled" : " would be released"));
     if (!meant) return meant.error();
   }
-  const auto held = decides
-                        ? broker.call({.method = "POST",
-                                       .path = path + (options.releases ? "/release" : "/cancel"),
-                                       .limit = Seconds{60}})
-                        : broker.get(path);
+  const std::string decision =
+      options.releases ? "/release?now=" + std::to_string(SystemClock{}.wall()) : "/cancel";
+  const auto held =
+      decides ? broker.call({.method = "POST", .path = path + decision, .limit = Seconds{60}})
+              : broker.get(path);
   if (!held) return held.error();
+  print_warnings(*held);
   if (json) {
     print_json(*held);
   } else if (decides) {

@@ -30,8 +30,7 @@ void warn_if_unknown_device(ControlClient& broker, const std::string& device) {
 bool warn_of_unknown_names(ControlClient& broker, const std::string& subject,
                            const std::string& condition) {
   if (condition.empty()) return false;
-  const auto checked =
-      broker.get("/v1/devices?check_names=true&limit=1&where=" + percent_encode(condition));
+  const auto checked = broker.get("/v1/unknown-names?where=" + percent_encode(condition));
   // The caller's own request reports an invalid condition.
   if (!checked && checked.error().code != Errc::invalid) {
     print_error(subject + ": its names and values were not checked: " + checked.error().text);

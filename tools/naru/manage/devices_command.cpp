@@ -45,8 +45,7 @@ Outcome list_devices(ControlClient& broker, bool json, const DevicesOptions& opt
     path += options.connected ? "connected=true&" : "connected=false&";
   for (const std::string& tag : options.tags)
     path.append("tag=").append(percent_encode(tag)).append("&");
-  if (!options.where.empty())
-    path += "check_names=true&where=" + percent_encode(options.where) + "&";
+  if (!options.where.empty()) path += "where=" + percent_encode(options.where) + "&";
   if (!options.find.empty()) path += "find=" + percent_encode(options.find) + "&";
   if (!options.signals.empty()) path += "signals=" + percent_encode(options.signals) + "&";
   const auto devices =
@@ -55,6 +54,7 @@ Outcome list_devices(ControlClient& broker, bool json, const DevicesOptions& opt
   const bool selects = !options.tags.empty() || !options.where.empty();
   if (selects && !devices->empty() && !devices->front().contains("tags"))
     return Error{Errc::refused, "this broker ignores --tag and --where; upgrade it"};
+  warn_of_unknown_names(broker, "where", options.where);
   for (const std::string& tag : options.tags) {
     const std::string key = tag.substr(0, tag.find('='));
     if (devices->empty()) warn_of_unknown_names(broker, "--tag", "tag('" + key + "') is null");

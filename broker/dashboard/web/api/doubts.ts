@@ -6,7 +6,7 @@ import { asError } from "./hooks";
 export async function findDoubts(where: string): Promise<string[]> {
   if (!where.trim()) return [];
   try {
-    const url = path("devices", { where, check_names: true, limit: 1 });
+    const url = path("unknown-names", { where });
     const { warnings = [] } = await call<{ warnings?: string[] }>("GET", url);
     return warnings.map((each) => each.replace(/^where: /, ""));
   } catch (thrown) {

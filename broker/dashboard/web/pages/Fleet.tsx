@@ -252,7 +252,7 @@ export function Fleet(): VNode {
   const [find, search] = hasFormat4 && searchForm(text) ? [text, ""] : ["", text];
   // The check can read every device, so it is not a part of the list's polling.
   const checked = useGet<{ warnings?: string[] }>(
-    where ? path("devices", { where, check_names: true, limit: 1 }) : null,
+    where ? path("unknown-names", { where }) : null,
     60_000,
   );
   const states: [string, string][] = [
@@ -286,7 +286,7 @@ export function Fleet(): VNode {
         </a>
       </PageHead>
       <ListOptions key={[where, signals, tags].join("/")} />
-      {!checked.gap && <Warnings texts={checked.data?.warnings} />}
+      <Warnings texts={checked.data?.warnings} />
       <div class={signals || tags ? "fleet wide-list" : "fleet"}>
         <Card
           title="Devices"

@@ -11,6 +11,7 @@ const SHOWN_MAX = 50;
 
 interface Held {
   count: number;
+  warnings?: string[];
   commands: { device: string; id: string; name: string; created_at: number; reason: string }[];
 }
 
@@ -18,23 +19,24 @@ export function HeldCommands(): VNode | null {
   const { data, reload } = useGet<Held>(path("held-commands"), 5000);
   if (!data?.count) return null;
   const all = count(data.count, "held command");
-  const decide = (verb: string) => () => call("POST", path(["held-commands", verb])).then(reload);
+  const decide = (verb: string, now?: number) =>
+    call("POST", path(["held-commands", verb], { now })).then(reload);
   const tools = (
     <>
       <small>{all}</small>
       {may("releaseHeldCommands") && (
         <>
-          <ConfirmButton title={`Cancel ${all}?`} verb="Cancel all" work={decide("cancel")}>
+          <ConfirmButton title={`Cancel ${all}?`} verb="Cancel all" work={() => decide("cancel")}>
             None of them reaches its device.
           </ConfirmButton>
           <ConfirmButton
             title={`Release ${all}?`}
             verb="Release all"
             isDestructive
-            work={decide("release")}
+            work={() => decide("release", Date.now())}
           >
             Each one that has not expired goes to its device, also if the device has carried it out
-            before. Expiry goes by the broker's clock, so check that first.
+            before.{data.warnings?.map((each) => ` Note that ${each}.`)}
           </ConfirmButton>
         </>
       )}
