@@ -32,6 +32,11 @@ bool LaneAwsIot::watches_state(BytesView device) {
          replies_.is_wanted(shadow_topic(device, {}) + "/update/documents");
 }
 
+bool LaneAwsIot::streams_state(BytesView device) {
+  return has_state_topics(device) &&
+         replies_.has_rule(shadow_topic(device, {}) + "/update/documents");
+}
+
 void LaneAwsIot::on_state_written(BytesView device, const DeviceState* previous,
                                   const DeviceState& current, bool has_new_delta, UnitDraft& unit) {
   shadows_.announce({device, {}}, previous, current, has_new_delta, AwsMessage{{}}, unit);

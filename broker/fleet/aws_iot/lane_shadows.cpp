@@ -116,9 +116,18 @@ std::vector<Bytes> LaneShadows::names(const LaneState& lane, BytesView thing) {
 
 // ---- requests ----------------------------------------------------------------------------------
 
+bool LaneShadows::has_room(const AwsRequest& request) const {
+  const auto can_send = [&](const char* response) {
+    return context_.room.streams ||
+           !replies_.has_rule(shadow_topic(request.thing, request.name) + response);
+  };
+  if (request.kind == AwsRequest::Kind::shadow_update)
+    return context_.room.sessions && can_send("/update/accepted") && can_send("/update/documents");
+  return request.kind != AwsRequest::Kind::shadow_delete || can_send("/delete/accepted");
+}
+
 void LaneShadows::on(const hop::StreamAppend& append, const AwsRequest& request) {
-  if (request.kind == AwsRequest::Kind::shadow_update && states_.refuse_if_disk_full(append))
-    return;
+  if (!has_room(request)) return states_.refuse_for_full_disk(append);
   const storage::MessageView& view = append.message.message->view();
   const AwsMessage message{view.payload};
   const bool is_own = view.sender == request.thing && view.stamp.publish != 0;
@@ -137,7 +146,7 @@ void LaneShadows::on(const hop::StreamAppend& append, const AwsRequest& request)
 }
 
 ShadowVerdict LaneShadows::change(const AwsRequest& request, BytesView body, std::uint64_t number) {
-  if (request.kind == AwsRequest::Kind::shadow_update && !context_.room.sessions) {
+  if (!has_room(request)) {
     context_.output.answered.push_back({number, true});
     return {};
   }
@@ -166,18 +175,16 @@ ShadowVerdict LaneShadows::serve(const AwsRequest& request, BytesView body,
   const LaneDeviceStates::Draft draft = open(shadow);
   if (draft.is_unreadable) return {500, unreadable_state};
   if (draft.state.version == 0) return no_shadow(shadow);
-  return accept(shadow, "get", shadow_json(draft.state, message, context_.wall));
+  Bytes document = shadow_json(draft.state, message, context_.wall);
+  replies_.add(shadow.thing, {shadow_topic(shadow.thing, shadow.name) + "/get/accepted", document});
+  return {shadow_ok, std::move(document)};
 }
 
 ShadowVerdict LaneShadows::accept(ShadowName shadow, BytesView operation, Bytes document,
-                                  UnitDraft* change) {
+                                  UnitDraft& unit) {
   Bytes topic = shadow_topic(shadow.thing, shadow.name);
   topic.append("/").append(operation).append("/accepted");
-  if (change != nullptr) {
-    replies_.add_change(shadow.thing, {std::move(topic), document}, *change);
-  } else {
-    replies_.add(shadow.thing, {std::move(topic), document});
-  }
+  replies_.add_change(shadow.thing, {std::move(topic), document}, unit);
   return {shadow_ok, std::move(document)};
 }
 
@@ -195,7 +202,7 @@ ShadowVerdict LaneShadows::update(ShadowName shadow, const AwsMessage& message,
   DeviceState& state = draft.state;
   if (was_applied(own, previous)) {
     unit.follow_earlier(draft.lane);  // A failover has repeated the request.
-    return accept(shadow, "update", shadow_updated_json(patch, state.version, message, now));
+    return accept(shadow, "update", shadow_updated_json(patch, state.version, message, now), unit);
   }
   const bool is_new = previous.version == 0, is_named = !shadow.name.empty();
   ShadowIndex index = is_new ? load_index(shadow.thing) : ShadowIndex{};
@@ -229,7 +236,7 @@ ShadowVerdict LaneShadows::update(ShadowName shadow, const AwsMessage& message,
     states_.write(draft, unit);
   }
   Verdict verdict =
-      accept(shadow, "update", shadow_updated_json(patch, state.version, message, now), &unit);
+      accept(shadow, "update", shadow_updated_json(patch, state.version, message, now), unit);
   // A device that answers a delta with the same wrong value must not get that delta forever.
   const bool with_delta = !patch.desired.empty() || state.delta_json() != draft.old_delta;
   announce(shadow, &previous, state, with_delta, message, unit);
@@ -247,13 +254,13 @@ ShadowVerdict LaneShadows::erase(ShadowName shadow, const AwsMessage& message,
   if (version == 0 ? deleted != 0 : was_applied(own, state)) {
     unit.follow_earlier(lane_of_thing(shadow.thing));
     return accept(shadow, "delete",
-                  shadow_deleted_json(std::max(version, deleted), message, context_.wall));
+                  shadow_deleted_json(std::max(version, deleted), message, context_.wall), unit);
   }
   if (version == 0 && !draft.is_unreadable) return no_shadow(shadow);
   const WallMillis asked_at = is_repeat ? own->message.message->view().stamp.received_at : 0;
   if (is_repeat && state.updated_at > asked_at) {  // It may have been created again since.
     put(shadow, storage::encode_row(written_after(state, asked_at)), unit);
-    return accept(shadow, "delete", shadow_deleted_json(version, message, context_.wall));
+    return accept(shadow, "delete", shadow_deleted_json(version, message, context_.wall), unit);
   }
   if (has_room_for_index(shadow.thing, true)) {
     ShadowIndex index = load_index(shadow.thing);
@@ -262,7 +269,7 @@ ShadowVerdict LaneShadows::erase(ShadowName shadow, const AwsMessage& message,
   }
   if (shadow.name.empty()) states_.erase_companions(draft, unit);
   put(shadow, {}, unit);
-  return accept(shadow, "delete", shadow_deleted_json(version, message, context_.wall), &unit);
+  return accept(shadow, "delete", shadow_deleted_json(version, message, context_.wall), unit);
 }
 
 void LaneShadows::repeat_deltas(BytesView thing) {

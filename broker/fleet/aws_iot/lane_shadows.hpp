@@ -49,9 +49,9 @@ class LaneShadows {
                  const Evidence& evidence, UnitDraft& unit);
   Verdict erase(ShadowName shadow, const AwsMessage& message, const hop::StreamAppend* own,
                 UnitDraft& unit);
-  // `change` is the unit with the request's change, if it makes one.
-  Verdict accept(ShadowName shadow, BytesView operation, Bytes document,
-                 UnitDraft* change = nullptr);
+  Verdict accept(ShadowName shadow, BytesView operation, Bytes document, UnitDraft& unit);
+  // Returns false if the disk cannot take the request's change, or a record about that change.
+  bool has_room(const AwsRequest& request) const;
 
   LaneDeviceStates::Draft open(ShadowName shadow) const;
   ShadowIndex load_index(BytesView thing) const;

@@ -30,6 +30,8 @@ class DeviceProtocol : public DeviceEvents, public CommandDelivery {
   }
   // Returns true if on_state_written() needs each version of the state, and the one before it.
   virtual bool watches_state(BytesView /*device*/) { return false; }
+  // Returns true if on_state_written() makes a message that a rule reads.
+  virtual bool streams_state(BytesView /*device*/) { return false; }
   // `previous` is null unless a protocol watches the state.
   virtual void on_state_written(BytesView /*device*/, const DeviceState* /*previous*/,
                                 const DeviceState& /*current*/, bool /*has_new_delta*/,

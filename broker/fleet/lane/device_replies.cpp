@@ -23,9 +23,7 @@ void DeviceReplies::add(BytesView device, Reply reply) {
 }
 
 void DeviceReplies::add_change(BytesView device, Reply reply, UnitDraft& unit) {
-  // Outboxes would pile up while streams take nothing.
-  if (!context_.room.streams || !publisher_.has_rule(reply.topic))
-    return add(device, std::move(reply));
+  if (!publisher_.has_rule(reply.topic)) return add(device, std::move(reply));
   mqtt::mark_not_live(reply.properties);  // It repeats values of any age.
   outboxes_.owe(context_.led(cluster::lane_of(device)),
                 {storage::OutboxKind::will, Bytes{device}, 0, 0, true, 0},
@@ -33,6 +31,8 @@ void DeviceReplies::add_change(BytesView device, Reply reply, UnitDraft& unit) {
                                   {0, 0, context_.wall}, reply.properties),
                 unit);
 }
+
+bool DeviceReplies::has_rule(BytesView topic) { return publisher_.has_rule(topic); }
 
 void DeviceReplies::settle(LaneId lane, BytesView device, bool has_failed) {
   TextMap<Held>& devices = held_[lane];

@@ -43,8 +43,10 @@ class DeviceReplies {
   void settle_command(LaneId lane, BytesView device, bool has_failed);
   void add(BytesView device, Reply reply);
   // For a message that describes the unit's change. If a rule reads it, it is committed with the
-  // unit, so that its stream misses no acknowledged change.
+  // unit, so that its stream misses no acknowledged change. The caller must refuse such a change
+  // while streams have no disk space, or the messages would pile up.
   void add_change(BytesView device, Reply reply, UnitDraft& unit);
+  bool has_rule(BytesView topic);
   bool is_wanted(BytesView topic);
 
   void end_turn(LiveSink& live);

@@ -206,7 +206,7 @@ StateVerdict LaneDeviceStates::update(BytesView device, StateUpdate update, std:
   const std::optional<GeoPosition> last_fix = draft.state.fixes.last;
   draft.state.merge(update, context_.wall, StateSection::Order::always_wins);
   StateVerdict verdict = check(draft, update.version);
-  if (verdict.status != state_ok || !context_.room.sessions) {
+  if (verdict.status != state_ok || !has_room(device)) {
     context_.output.answered.push_back({request, verdict.status == state_ok});
     return verdict;
   }
@@ -241,11 +241,22 @@ StateVerdict LaneDeviceStates::erase(BytesView device, std::uint64_t request) {
 
 // ---- messages ----------------------------------------------------------------------------------
 
-bool LaneDeviceStates::refuse_if_disk_full(const hop::StreamAppend& append) {
-  if (context_.room.sessions) return false;
+bool LaneDeviceStates::has_room(BytesView device) const {
+  const auto streams_it = [&](DeviceProtocol* each) { return each->streams_state(device); };
+  return context_.room.sessions &&
+         (context_.room.streams || std::ranges::none_of(protocols_, streams_it));
+}
+
+void LaneDeviceStates::refuse_for_full_disk(const hop::StreamAppend& append) {
+  // A guard must not rely on the values that the message would have replaced.
+  if (context_.room.sessions) {
+    context_.notify(&DeviceEvents::flush);
+    UnitDraft unit{context_.units};
+    note_unmerged(append, 0, unit);
+    unit.submit(false);
+  }
   ++context_.counters.refused_disk_full;
   context_.units.refuse(append.reply);
-  return true;
 }
 
 void LaneDeviceStates::note_unmerged(const hop::StreamAppend& report, WallMillis time,
@@ -274,7 +285,7 @@ void LaneDeviceStates::acknowledge(const hop::StreamAppend& append, UnitDraft& u
 }
 
 void LaneDeviceStates::on_update(const hop::StreamAppend& append) {
-  if (refuse_if_disk_full(append)) return;
+  if (!has_room(append.key)) return refuse_for_full_disk(append);
   const Result<Bytes> json = repair_device_json(append.message.message->view().payload);
   if (!json) return reject(append, Verdict::of(json.error()));
   const BytesView request = *json;

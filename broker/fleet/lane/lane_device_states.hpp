@@ -102,7 +102,9 @@ class LaneDeviceStates {
   // is fit, is ordinary for StateDiffer, and nothing watches the document.
   bool log_report(const hop::StreamAppend& report, const Evidence& evidence, UnitDraft& unit);
   bool is_watched(BytesView device) const;  // See DeviceProtocol::watches_state().
-  bool refuse_if_disk_full(const hop::StreamAppend& append);
+  // Returns false if the disk cannot take a change of the state, or a record about that change.
+  bool has_room(BytesView device) const;
+  void refuse_for_full_disk(const hop::StreamAppend& append);
   // Answers the append when the unit is committed, or at once if the unit is empty.
   void acknowledge(const hop::StreamAppend& append, UnitDraft& unit);
 

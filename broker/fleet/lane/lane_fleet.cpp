@@ -62,9 +62,7 @@ void LaneFleet::on(hop::StreamAppend& append) {
   switch (request_in(append)) {
     case DeviceRequest::get: return states_.on_get(append);
     case DeviceRequest::update: return states_.on_update(append);
-    case DeviceRequest::delta:
-      states_.send_delta(context_.led(append.lane), append.key);
-      return context_.notify(&DeviceEvents::on_resumed, append.key);
+    case DeviceRequest::delta: return context_.notify(&DeviceEvents::on_resumed, append.key);
     case DeviceRequest::of_protocol: break;
   }
   for (DeviceProtocol* const protocol : all_) {
@@ -74,7 +72,11 @@ void LaneFleet::on(hop::StreamAppend& append) {
 }
 
 bool LaneFleet::on_report(hop::StreamAppend& report, UnitDraft& unit) {
-  if (refuse_if_behind_failed(report) || states_.refuse_if_disk_full(report)) return false;
+  if (refuse_if_behind_failed(report)) return false;
+  if (!states_.has_room(report.key)) {
+    states_.refuse_for_full_disk(report);
+    return false;
+  }
   presence_.on_report(report);
   const ReportHead head = head_of_report(report);
   if (telemetry_.try_log(report, head, unit)) return true;
@@ -101,7 +103,10 @@ void LaneFleet::on_connected(const Presence& presence) {
   presence_.on_connected(presence);
   const LaneId lane = cluster::lane_of(presence.client_id);
   index_.note_change(lane, presence.client_id, DeviceIndex::Group::connected);
-  states_.send_delta(context_.led(lane), presence.client_id);
+}
+
+void LaneFleet::on_resumed(BytesView device) {
+  states_.send_delta(context_.led(cluster::lane_of(device)), device);
 }
 
 void LaneFleet::on_row_settled(LaneState& lane, DeviceRowName name, bool has_failed) {

@@ -41,6 +41,7 @@ class LaneFleet final : public DeviceEvents, public CommandDelivery {
   void on_tick() override;
   void flush() override { telemetry_.flush(); }
   void on_connected(const Presence& presence) override;
+  void on_resumed(BytesView device) override;
   void on_disconnected(const hop::Detach& detach) override {
     flush();
     presence_.on_disconnected(detach);

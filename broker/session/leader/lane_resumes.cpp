@@ -49,6 +49,8 @@ void LaneClients::on(hop::Resume& resume) {
   row.reason = 0;
   row.will_due_at = 0;
   make_present(resume.as, row.epoch);
+  // A persistent session asks when its row is committed.
+  if (!client->session) context_.notify(&DeviceEvents::on_resumed, client_id);
   clients.resuming[client_id] = std::move(resume);
   UnitDraft unit{context_.units};
   put_row(lane, client_id, std::move(row), 0, unit);
