@@ -90,8 +90,8 @@ bool LaneJobs::shows_document(LaneState& lane, const CommandRow& row) {
   return !has_ended(state) || state == CommandState::succeeded || state == CommandState::failed;
 }
 
-const CommandRow* LaneJobs::next_job(LaneState& lane, BytesView device, bool is_fetch) {
-  for (const CommandRow* row : pending(lane, device)) {
+const CommandRow* LaneJobs::next_job(LaneState& lane, const Rows& rows, bool is_fetch) {
+  for (const CommandRow* row : rows) {
     if (!is_fetch || hand_out(lane, *row)) return row;
   }
   return nullptr;
@@ -166,7 +166,7 @@ void LaneJobs::list(Exchange& exchange) {
 
 void LaneJobs::start_next(Exchange& exchange) {
   const BytesView thing = exchange.request.thing;
-  const CommandRow* const row = next_job(exchange.lane, thing, true);
+  const CommandRow* const row = next_job(exchange.lane, pending(exchange.lane, thing), true);
   if (row == nullptr) return;
   const Bytes id = row->id;
   const bool with_document = shows_document(exchange.lane, *row);
@@ -184,7 +184,8 @@ LaneJobs::Outcome LaneJobs::describe(Exchange& exchange) {
   const bool is_next = exchange.request.name == "$next";
   const bool is_fetch = exchange.message.flag("includeJobDocument", true);
   const CommandRow* const row =
-      is_next ? next_job(exchange.lane, exchange.request.thing, is_fetch) : find_job(exchange);
+      is_next ? next_job(exchange.lane, pending(exchange.lane, exchange.request.thing), is_fetch)
+              : find_job(exchange);
   if (row == nullptr) return is_next ? Outcome{} : no_execution(exchange.request.name);
   const bool with_document = shows_document(exchange.lane, *row) && is_fetch;
   exchange.response.raw("execution", job_execution_json(*row, with_document));
@@ -214,6 +215,8 @@ LaneJobs::Outcome LaneJobs::update(Exchange& exchange) {
     exchange.unit.follow_earlier(exchange.lane);
   } else if (!error && expected.value_or(version) != version) {
     error = {"VersionMismatch", "The execution has version " + std::to_string(version)};
+    // A withdrawal raises the version.
+    commands_.note_late_result(exchange.lane, *row, state, details, exchange.unit);
   } else if (!error) {
     error = report(exchange, state, details);
   }
@@ -257,6 +260,10 @@ LaneJobs::Outcome LaneJobs::report(Exchange& exchange, CommandState state, Bytes
                             result, exchange.unit, true)) {
     return std::nullopt;
   }
+  // The device gets the rejection that AWS sends, but the operator must learn what it has done.
+  const CommandRow& row =
+      *commands_.latest(exchange.lane, exchange.request.thing, exchange.request.name);
+  commands_.note_late_result(exchange.lane, row, state, result, exchange.unit);
   const bool is_command = exchange.request.kind == AwsRequest::Kind::command_response;
   return ExecutionError{is_command ? "TerminalStateReached" : "InvalidStateTransition",
                         "The execution has already ended"};
@@ -289,7 +296,7 @@ void LaneJobs::on_committed(LaneState& lane, const CommandRow& row) {
   const bool wants_list = was_pending != is_pending && replies_.is_wanted(list_topic);
   if (!wants_list && !replies_.is_wanted(next_topic)) return;
 
-  Rows rows = pending(lane, row.device);
+  const Rows rows = pending(lane, row.device);
   const auto other =
       std::ranges::find_if(rows, [&](const CommandRow* each) { return each->id != row.id; });
   const auto is_first = [&](CommandState state) {
@@ -298,8 +305,8 @@ void LaneJobs::on_committed(LaneState& lane, const CommandRow& row) {
   const bool next_changed =
       (was_pending && is_first(*before)) != (is_pending && is_first(state_of(row)));
 
-  if (wants_list) notify_list(row.device, std::move(rows));
-  if (next_changed) notify_next(lane, row.device);
+  if (wants_list) notify_list(row.device, rows);
+  if (next_changed) notify_next(lane, row.device, rows);
 }
 
 bool LaneJobs::may_be_online(BytesView device) const {
@@ -314,11 +321,11 @@ bool LaneJobs::is_listening(LaneState& lane, BytesView device, BytesView topic) 
 
 void LaneJobs::repeat_notices(LaneState& lane, BytesView device) {
   if (!may_be_online(device)) return;
-  Rows rows = pending(lane, device);
+  const Rows rows = pending(lane, device);
   if (rows.empty()) return;
   const bool has_started = is_job_in_progress(state_of(*rows.front()));
-  notify_list(device, std::move(rows));
-  if (!has_started) notify_next(lane, device);
+  notify_list(device, rows);
+  if (!has_started) notify_next(lane, device, rows);
 }
 
 void LaneJobs::notify_list(BytesView device, Rows rows) {
@@ -333,15 +340,14 @@ void LaneJobs::notify_list(BytesView device, Rows rows) {
       device, {job_topic(device, "notify"), AwsMessage{{}}.finish_response(notice, context_.wall)});
 }
 
-void LaneJobs::notify_next(LaneState& lane, BytesView device) {
+void LaneJobs::notify_next(LaneState& lane, BytesView device, const Rows& rows) {
   const Bytes topic = job_topic(device, "notify-next");
   if (!replies_.is_wanted(topic)) return;
   // The notice checks the guard and counts as a fetch, so another subscriber must not cause it.
-  const Rows rows = pending(lane, device);
   const bool has_guard = !rows.empty() && LaneGuards::find(lane, *rows.front());
   const bool is_fetch = is_listening(lane, device, topic);
   if (has_guard && !is_fetch) return;
-  const CommandRow* const next = next_job(lane, device, is_fetch);
+  const CommandRow* const next = next_job(lane, rows, is_fetch);
   // If the end of an earlier job is not committed yet, that commit announces the next job.
   for (const CommandRow* stored : lane.ledger().open_of(device)) {
     const bool is_earlier = next == nullptr || job_order(*stored, state_of(*stored)) <

@@ -66,7 +66,7 @@ class LaneJobs {
   // Returns false unless a message on this topic is likely to reach the device now.
   bool is_listening(LaneState& lane, BytesView device, BytesView topic);
   void notify_list(BytesView device, Rows rows);
-  void notify_next(LaneState& lane, BytesView device);
+  void notify_next(LaneState& lane, BytesView device, const Rows& rows);
 
   // Returns true while a waiting guard hides the job from its device.
   bool is_held(LaneState& lane, const CommandRow& row);
@@ -79,7 +79,7 @@ class LaneJobs {
   bool hand_out(LaneState& lane, const CommandRow& row);
   // Returns false if the job's guard keeps the document from the device. Call after hand_out().
   bool shows_document(LaneState& lane, const CommandRow& row);
-  const CommandRow* next_job(LaneState& lane, BytesView device, bool is_fetch);
+  const CommandRow* next_job(LaneState& lane, const Rows& rows, bool is_fetch);
 
   LaneContext& context_;
   const LaneClients& clients_;

@@ -46,20 +46,6 @@ bool was_stopped_by_guard(const CommandRow& row) {
            row.result.starts_with(R"({"reason":"guard: )")));
 }
 
-// A withdrawal is final, but can come too late for a command that was sent. Returns the result that
-// records the device's outcome, or an empty string.
-Bytes result_after_withdrawal(const CommandRow& row, const hop::CommandReply& reply) {
-  using enum CommandState;
-  if ((state_of(row) != cancelled && state_of(row) != superseded) || !has_ended(reply.state) ||
-      row.steps[row.steps.size() - 2].state == queued)
-    return {};
-  JsonObjectWriter result;
-  result.text("reason", "the device already had the command");
-  result.text("state", name(reply.state));
-  if (!reply.result.empty()) result.raw("result", reply.result);
-  return result.finish();
-}
-
 }  // namespace
 
 LaneCommands::LaneCommands(LaneContext& context, LaneParts& parts, Publisher& publisher)
@@ -115,15 +101,17 @@ bool LaneCommands::forget_latest(const CommandRow& row) {
   auto& pending = latest_.of(row.device);
   const auto found = pending.find(name_in(row.device, row.id));
   if (found == pending.end()) return true;
-  const bool is_step = !std::exchange(found->second.is_erasing_result, false);
-  if (--found->second.in_flight == 0) pending.erase(found);
+  std::vector<bool>& in_flight = found->second.in_flight;
+  const bool is_step = in_flight.front();
+  in_flight.erase(in_flight.begin());
+  if (in_flight.empty()) pending.erase(found);
   return is_step;
 }
 
 void LaneCommands::put(LaneState& lane, CommandRow row, UnitDraft& unit, MessageRef message) {
   LatestCommand& latest = latest_[lane.lane()][name_in(row.device, row.id)];
   latest.row = row;
-  ++latest.in_flight;
+  latest.in_flight.push_back(true);
   context_.notify(&DeviceEvents::on_command_written, lane, row, unit);
   if (message) {
     Enqueued body{
@@ -576,12 +564,33 @@ void LaneCommands::erase(LaneState& lane, const CommandRow& row, UnitDraft& unit
 }
 
 void LaneCommands::erase_result(LaneState& lane, const CommandRow& row, UnitDraft& unit) {
-  LatestCommand& latest = latest_[lane.lane()][name_in(row.device, row.id)];
-  NARU_CHECK(latest.in_flight == 0);
-  latest = {row, 1, true};
-  latest.row.result = CommandResults::erased_result(row);
+  NARU_CHECK(!latest_[lane.lane()].contains(name_in(row.device, row.id)));
   results_.forget(lane, row, unit);
-  if (row.group.empty()) {
+  replace_result(lane, row, CommandResults::erased_result(row), unit);
+}
+
+void LaneCommands::note_late_result(LaneState& lane, const CommandRow& row, CommandState state,
+                                    BytesView result, UnitDraft& unit) {
+  const bool is_withdrawn =
+      state_of(row) == CommandState::cancelled || state_of(row) == CommandState::superseded;
+  if (!is_withdrawn || !has_ended(state) ||
+      row.steps[row.steps.size() - 2].state == CommandState::queued)
+    return;
+  JsonObjectWriter outcome;
+  outcome.text("reason", "the device already had the command");
+  outcome.text("state", name(state));
+  if (!result.empty() && check_room(lane, row.device, row.id, result).empty())
+    outcome.raw("result", result);
+  Bytes late = outcome.finish();
+  if (late != row.result) replace_result(lane, row, std::move(late), unit);
+}
+
+void LaneCommands::replace_result(LaneState& lane, CommandRow row, Bytes result, UnitDraft& unit) {
+  LatestCommand& latest = latest_[lane.lane()][name_in(row.device, row.id)];
+  latest.row = std::move(row);
+  latest.row.result = std::move(result);
+  latest.in_flight.push_back(false);
+  if (latest.row.group.empty()) {
     unit.add(lane, CommandPut{latest.row});
   } else {
     unit.add(lane, CommandPutIn{latest.row});
@@ -647,14 +656,8 @@ void LaneCommands::on(hop::CommandReply& reply) {
   UnitDraft unit{context_.units};
   reply_faults_[lane.lane()].erase(name_in(reply.device, reply.id));
   append_step(lane, reply.device, reply.id, reply.state, reply.result, unit);
-  if (const CommandRow* const row = latest(lane, reply.device, reply.id)) {
-    Bytes late = result_after_withdrawal(*row, reply);
-    if (!late.empty() && late != row->result) {
-      CommandRow changed = *row;
-      changed.result = std::move(late);
-      put(lane, std::move(changed), unit, nullptr);
-    }
-  }
+  if (const CommandRow* const row = latest(lane, reply.device, reply.id))
+    note_late_result(lane, *row, reply.state, reply.result, unit);
   unit.reply(reply.reply);
   if (unit.empty()) return unit.join(pending_step(reply.device, reply.id));
   unit.submit(true);

@@ -98,6 +98,10 @@ class LaneCommands {
   // step even if the result is the same.
   bool append_step(LaneState& lane, BytesView device, BytesView id, storage::CommandState state,
                    BytesView result, UnitDraft& unit, bool counts_repeats = false);
+  // A withdrawal is final, but can come too late for a command that was sent. Records the device's
+  // outcome as the result of such a command, and does nothing for any other.
+  void note_late_result(LaneState& lane, const storage::CommandRow& row,
+                        storage::CommandState state, BytesView result, UnitDraft& unit);
 
  private:
   // What follows from a command as it is now.
@@ -115,9 +119,10 @@ class LaneCommands {
   // Delivers a command that was deferred, unless it must wait again.
   void release(LaneState& lane, const storage::CommandRow& row);
   void put(LaneState& lane, storage::CommandRow row, UnitDraft& unit, storage::MessageRef message);
+  void replace_result(LaneState& lane, storage::CommandRow row, Bytes result, UnitDraft& unit);
   void supersede(LaneState& lane, const storage::CommandRow& by, UnitDraft& unit);
   Ledger::Usage usage_of(const LaneState& lane, BytesView device) const;
-  // Returns false if the settled record came from erase_result().
+  // Returns false if the settled record came from replace_result().
   bool forget_latest(const storage::CommandRow& row);
   // Gives the row a place in its device's session and returns its message, if that has subscribed.
   storage::MessageRef reserve_in_session(LaneState& lane, storage::CommandRow& row);

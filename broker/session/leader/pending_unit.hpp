@@ -43,9 +43,9 @@ struct Leave {
 };
 struct LatestCommand {
   storage::CommandRow row;
-  std::size_t in_flight = 0;
-  // Set while the first record in flight only erases the result. Nobody is notified of that one.
-  bool is_erasing_result = false;
+  // For each record in flight, oldest first: false if it only replaces the result. Nobody is
+  // notified of such a record.
+  std::vector<bool> in_flight;
 };
 // A delayed publish whose removal is on its way to the disk.
 struct EndingDelayed {

@@ -146,3 +146,19 @@ def test_a_program_is_part_of_its_device(start_broker, fleet, join):
     assert broker.api("DELETE", "/v1/devices/car")[0] == 200
     assert broker.records("log") == []
     wait_until(lambda: broker.is_disconnected("car-ota"))
+
+
+@pytest.mark.parametrize("version, code", [(3, "InvalidStateTransition"), (2, "VersionMismatch")])
+def test_the_outcome_of_a_withdrawn_job_is_recorded(broker, join, version, code):
+    car, backend = join(broker), join(broker)
+    path = f"/v1/devices/{car.client_id}/commands/late"
+    backend.subscribe("$aws/events/jobExecution/late/+", 1)
+    send_command(broker, car.client_id, "late")
+    ask(car, "start-next")
+    assert broker.api("DELETE", path)[0] == 200
+    assert backend.take().topic.endswith("/canceled")
+    assert ask(car, "late/update", status="SUCCEEDED", statusDetails={"v": "2"},
+               expectedVersion=version)["code"] == code
+    result = wait_until(lambda: broker.get(path)["result"])
+    assert (result["state"], result["result"]) == ("succeeded", {"v": "2"})
+    assert broker.get(path)["state"] == "cancelled" and let_quiet(backend) == []
