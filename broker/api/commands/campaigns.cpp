@@ -12,6 +12,7 @@
 #include "broker/api/call/request_caller.hpp"
 #include "broker/api/commands/campaign_runner.hpp"
 #include "broker/api/commands/command_routes.hpp"
+#include "broker/api/commands/queued_reason.hpp"
 #include "broker/api/devices/device_filter.hpp"
 #include "broker/api/devices/unknown_names.hpp"
 #include "broker/session/leader/command_quota.hpp"
@@ -59,7 +60,16 @@ awaitable<Json> find_slips(Control* control, const CampaignRequest* request) {
   auto checking_where = warn_of_unknown_names(control, "where", plan.where, pattern);
   const std::vector<Bytes> of_where = co_await std::move(checking_where);
   for (const Bytes& warning : of_where) slips["warnings"].push_back(warning);
-  const std::optional<CommandGuard> guard = parse_command(plan.command).value().guard;
+  const CommandRequest command = parse_command(plan.command).value();
+  Campaign named;
+  named.id = request->id;
+  Question<Bytes> question = [name = command.name, id = named.command_id()](ShardCore& core) {
+    return warn_of_job_id(core, name, id);
+  };
+  auto checking_id = ask<Bytes>(control, 0, std::move(question));
+  const Bytes of_id = co_await std::move(checking_id);
+  if (!of_id.empty()) slips["warnings"].push_back(of_id);
+  const std::optional<CommandGuard>& guard = command.guard;
   if (!guard) co_return slips;
   auto checking_guard = warn_of_unknown_names(control, "guard", guard->condition, pattern);
   const std::vector<Bytes> of_guard = co_await std::move(checking_guard);

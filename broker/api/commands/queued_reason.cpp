@@ -14,6 +14,7 @@
 #include "broker/session/leader/lane_parts.hpp"
 #include "broker/session/publish/publisher.hpp"
 #include "broker/shard/shard_core.hpp"
+#include "broker/text/ascii_case.hpp"
 
 namespace naru::broker {
 namespace {
@@ -42,6 +43,15 @@ Bytes why_unreachable(ShardCore& core, LaneState& lane, const Bytes& device, Byt
 }
 
 }  // namespace
+
+Bytes warn_of_job_id(const ShardCore& core, BytesView name, BytesView id) {
+  constexpr std::size_t job_id_bytes = 64;
+  const bool is_valid = id.size() <= job_id_bytes && is_alphanumeric_or(id, "_-");
+  if (is_valid || !core.settings().fleet.aws_iot || name.starts_with(command_only_prefix))
+    return {};
+  return "A device may ignore a job with the id '" + Bytes{id} +
+         "', because AWS allows only up to 64 letters, digits, '_' and '-'.";
+}
 
 QueuedReason find_queued_reason(ShardCore& core, const CommandRow& command) {
   const auto hold = core.lanes().commands().holds().reason(
@@ -79,9 +89,13 @@ QueuedReason find_queued_reason(ShardCore& core, const CommandRow& command) {
     const Bytes failure = core.lanes().guards().check(lane, device, *guard);
     if (!failure.empty()) add("The guard is waiting: " + failure + ".");
   }
+  const bool is_subscribed =
+      (presence != nullptr && presence->takes_commands) || command.session != 0;
+  const bool awaits_fetch =
+      may_be_job && (!is_subscribed || command.name.starts_with(job_only_prefix));
+  if (awaits_fetch) add(warn_of_job_id(core, command.name, command.id));
   if (presence == nullptr || !reason.text.empty()) return reason;
-  const bool is_subscribed = presence->takes_commands || command.session != 0;
-  if (may_be_job && (!is_subscribed || command.name.starts_with(job_only_prefix))) {
+  if (awaits_fetch) {
     return {
         "The device has not started it as a job. As a command it needs a subscription with QoS 1 "
         "to " +

@@ -19,4 +19,8 @@ QueuedReason find_queued_reason(ShardCore& core, const storage::CommandRow& comm
 // Returns the text, after asking the node of the device's connection if that may help.
 awaitable<Bytes> complete_queued_reason(Control* control, Bytes device, QueuedReason reason);
 
+// Returns a sentence if the command can be an AWS IoT job, and AWS would not accept its id. Such an
+// id is not refused, because it suits all other devices.
+Bytes warn_of_job_id(const ShardCore& core, BytesView name, BytesView id);
+
 }  // namespace naru::broker

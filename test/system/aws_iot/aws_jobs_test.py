@@ -220,3 +220,12 @@ def test_the_java_sdk_runs_a_command(broker, fleet, unique):
     assert updates == ["accepted a", "accepted a", "rejected TerminalStateReached"]
     result = await_command(broker, name, "a", "succeeded")["result"]
     assert result["statusReason"]["reasonCode"] == "DONE"
+
+
+def test_an_id_that_aws_forbids_gets_a_warning(broker, unique):
+    name = unique("car")
+    for job, is_forbidden in ("fw-1.2", True), ("fw-1_2", False):
+        command = broker.api("POST", f"/v1/devices/{name}/commands", {"id": job, "name": "x"})[1]
+        plan = {"id": job, "devices": [name], "command": {"name": "x"}, "dry_run": True}
+        for answer in command, broker.api("POST", "/v1/campaigns", plan)[1]:
+            assert ("AWS allows only" in str(answer)) == is_forbidden
