@@ -102,7 +102,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::alert_schema
     trips![Trip]
     left_out:LeftOutSamples
     next!str?)"},
-  {"LeftOutSamples", "The device's late samples that have given no trip or event", R"(
+  {"LeftOutSamples", "Late samples, and the ends of dead zones, that have given no trip or event", R"(
     samples!int How many, with those that were sent twice
     from!int The earliest of their times
     to!int The latest of their times)"},

@@ -35,6 +35,7 @@ struct PendingCondition {
   bool is_unknown = false;      // Set while the condition is null, which completes nothing.
   Bytes values{};               // At `since`.
   MeasurementTimes measured{};  // Of `values`.
+  Bytes alert{};                // The name of its alert; empty for the stop of a trip.
 
   template <class Archive>
   void fields(Archive& a) {
@@ -110,7 +111,7 @@ struct AlertState : AlertRow {
   void fields(Archive& a) {
     AlertRow::fields(a);
     for (OpenAlert& each : open) a(each.measured);
-    for (PendingCondition& each : pending) a(each.measured);
+    for (PendingCondition& each : pending) a(each.measured, each.alert);
     a(visits);
   }
 };
@@ -122,6 +123,17 @@ struct OdometerReading {
   template <class Archive>
   void fields(Archive& a) {
     a(mm, at);
+  }
+};
+
+// A trip's top speed since a gap, whose late samples can replace all that came before.
+struct SpeedAfterGap {
+  WallMillis gap_end = 0;
+  Bytes top_speed{};
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(gap_end, top_speed);
   }
 };
 
@@ -140,8 +152,12 @@ struct OpenTrip {
   std::optional<OdometerReading> odd_odometer{};  // A jump, until the next reading explains it.
   std::uint64_t odometer_mm = 0;  // By the odometer, and by the fixes before its first reading.
   std::optional<GeoPosition>
-      before_jump{};  // Set while `last` is further from it than speeds explain.
-  Bytes tags{};       // A JSON object; empty if the definition carries none.
+      before_jump{};              // Set while `last` is further from it than speeds explain.
+  Bytes tags{};                   // A JSON object; empty if the definition carries none.
+  std::uint64_t unread_mm = 0;    // By the fixes after the odometer's last reading.
+  WallMillis counted_from = 0;    // Its distance includes the way since this time.
+  WallMillis recorded_until = 0;  // The end of the trip before it.
+  std::vector<SpeedAfterGap> speeds{};
 
   template <class Archive>
   void fields(Archive& a) {
@@ -168,10 +184,14 @@ struct Parking {
   // that are merely left over begin no trip meanwhile.
   bool was_cut = false;
   Bytes tags{};  // As in OpenTrip, at the last report from there.
+  // The last time at which `place` and `odometer` were both known to hold. It is written with other
+  // changes and at the end of each gap.
+  WallMillis seen_at = 0;
+  WallMillis recorded_until = 0;  // The end of the last trip.
 
   template <class Archive>
   void fields(Archive& a) {
-    a(name, place, odometer, was_cut, tags);
+    a(name, place, odometer, was_cut, tags, seen_at, recorded_until);
   }
 };
 
@@ -184,7 +204,8 @@ struct TripState : TripRow {
     TripRow::fields(a);
     for (OpenTrip& each : open)
       a(each.measured, each.heard_at, each.odometer, each.odd_odometer, each.odometer_mm,
-        each.before_jump, each.tags);
+        each.before_jump, each.tags, each.unread_mm, each.counted_from, each.recorded_until,
+        each.speeds);
     a(parked);
   }
 };

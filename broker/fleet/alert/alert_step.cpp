@@ -46,8 +46,10 @@ void add_alert_event(DefinitionStep& step, EventKind kind, WallMillis at, BytesV
       {name, Bytes{step.context.device}, kind, at, json.finish(), std::move(measured), 0, is_late});
 }
 
-void raise_alert(DefinitionStep& step, WallMillis at, Bytes values, MeasurementTimes measured) {
+void raise_alert(DefinitionStep& step, WallMillis since, WallMillis at, Bytes values,
+                 MeasurementTimes measured) {
   const CompiledDefinition& alert = step.definition();
+  if (since < at) step.watch.coverage.raises.push_back({alert.name, since, at});
   add_alert_event(step, EventKind::raised, at, values, measured);
   std::vector<OpenAlert>& open = step.watch.alerts.open;
   open.insert(std::ranges::lower_bound(open, alert.name, {}, &OpenAlert::name),
@@ -113,8 +115,8 @@ AlertEvent forced_alert_event(BytesView alert, BytesView device, EventKind kind,
 
 void pass_alert_time(DefinitionStep& step) {
   if (auto lasted = step.take_lasted())
-    raise_alert(step, lasted->since + step.definition().for_ms, std::move(lasted->values),
-                std::move(lasted->measured));
+    raise_alert(step, lasted->since, lasted->since + step.definition().for_ms,
+                std::move(lasted->values), std::move(lasted->measured));
 }
 
 void apply_to_alert(DefinitionStep& step) {
@@ -125,8 +127,8 @@ void apply_to_alert(DefinitionStep& step) {
   if (zone && zone->side == ZoneSide::inside) follow_visit(step, *zone);
   const auto open = find_open_alert(step);
   if (open == step.watch.alerts.open.end()) {
-    if (step.follow(when))
-      raise_alert(step, step.now(), step.describe_values(), step.times_of_values());
+    if (const auto since = step.follow(when))
+      raise_alert(step, *since, step.now(), step.describe_values(), step.times_of_values());
   } else if (alert.off ? when != true && step.test(alert.off) == true : when == false) {
     // If both conditions hold, the alert stays open. Otherwise every sample would toggle it.
     clear_alert(step, open);
@@ -142,9 +144,9 @@ void resume_alert(DefinitionStep& step, WallMillis since) {
   const std::optional<DeviceScope::Lookup>& zone = step.nearest_zone();
   if (zone && zone->side == ZoneSide::inside) follow_visit(step, *zone);
   if (alert.for_ms == 0)
-    return raise_alert(step, since, step.describe_values(), step.times_of_values());
+    return raise_alert(step, since, since, step.describe_values(), step.times_of_values());
   step.watch.alerts.pending.push_back(
-      {alert.id, since, false, step.describe_values(), step.times_of_values()});
+      {alert.id, since, false, step.describe_values(), step.times_of_values(), alert.name});
   step.watch.has_changed_alerts = true;
 }
 
@@ -168,7 +170,8 @@ void step_silence(DefinitionStep& step) {
   if (is_heard || !is_expected || (is_alive && !alert.value)) step.watch.stop_timer(alert.id);
   if (!is_expected || !step.watch.run_timer(alert.id, alert.silent_ms, step.context.uptime)) return;
   step.watch.stop_timer(alert.id);
-  raise_alert(step, step.context.wall, step.describe_values(), step.times_of_values());
+  raise_alert(step, step.context.wall, step.context.wall, step.describe_values(),
+              step.times_of_values());
 }
 
 }  // namespace naru::broker

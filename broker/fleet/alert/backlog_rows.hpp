@@ -21,6 +21,10 @@ struct LeftOutSamples {
     from = count++ == 0 ? at : std::min(from, at);
     to = std::max(to, at);
   }
+  void add_ends(const WatchSpan& span) {
+    add(span.from);
+    add(span.to);
+  }
   template <class Archive>
   void fields(Archive& a) {
     a(count, from, to);
@@ -33,13 +37,16 @@ struct TimelineRow {
   std::uint32_t waiting_rows = 0;  // The number of its LateSamplesRows.
   LeftOutSamples left_out;
   MeasurementTimes erased;  // Samples of these times give no trips or events.
+  // The latest ways that no trip has counted. They are left out until late samples show them.
+  std::vector<WatchSpan> unseen{};
 
   bool empty() const {
-    return usual_ms == 0 && waiting_rows == 0 && left_out.count == 0 && erased.empty();
+    return usual_ms == 0 && waiting_rows == 0 && left_out.count == 0 && erased.empty() &&
+           unseen.empty();
   }
   template <class Archive>
   void fields(Archive& a) {
-    a(usual_ms, waiting_rows, left_out, erased);
+    a(usual_ms, waiting_rows, left_out, erased, unseen);
   }
 };
 
@@ -62,15 +69,18 @@ struct Gap {
 
   // As at `to`.
   StateLeaves last_sample;
-  std::vector<Bytes> open_alerts;
+  std::vector<Bytes> open_alerts;  // With those whose `for` was running, once they are raised.
   // The live trips that have counted the way to `to`, with what they had counted by then.
   TripState joined;
+
+  // The trips for which its samples would count a way that is counted elsewhere.
+  std::vector<Bytes> sealed;
 
   bool contains(WallMillis at) const { return at > reached && at < to; }
   template <class Archive>
   void fields(Archive& a) {
     a(reached, to, step_ms, definitions, is_filling, values, fixes.last, fixes.doubt, alerts, trips,
-      held, last_sample, open_alerts, joined);
+      held, last_sample, open_alerts, joined, sealed);
   }
 };
 

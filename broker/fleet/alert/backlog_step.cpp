@@ -81,14 +81,17 @@ std::optional<WallMillis> replaced_position_time(const StateSection& reported, S
 }
 
 // A later gap has copies of the live trip, which must follow what an earlier gap has made of it.
-void correct_trip_copies(Gap& later, const OpenTrip& before, const OpenTrip& after) {
+void correct_trip_copies(Gap& later, const Gap& filled, const OpenTrip& before,
+                         const OpenTrip& after) {
+  const auto joined = std::ranges::find(filled.joined.open, before.name, &OpenTrip::name);
   for (TripState* const state : {&later.trips, &later.joined}) {
     for (OpenTrip& copy : state->open) {
       if (copy.name != before.name || copy.started_at != before.started_at) continue;
       copy.started_at = after.started_at;
       copy.start = after.start;
       copy.measured = after.measured;
-      if (after.top_speed != before.top_speed) copy.top_speed = after.top_speed;
+      copy.counted_from = after.counted_from;
+      if (joined != filled.joined.open.end()) replace_top_speed(copy, filled.to, joined->top_speed);
       for (const auto mm : {&OpenTrip::distance_mm, &OpenTrip::odometer_mm})
         copy.*mm = std::max(copy.*mm + after.*mm, before.*mm) - before.*mm;
     }
@@ -100,9 +103,52 @@ void correct_later_gaps(std::vector<Gap>& gaps, const Gap& filled,
   for (const OpenTrip& trip : before) {
     const OpenTrip* const after = live.find_trip(trip.name);
     for (Gap& each : gaps) {
-      if (after != nullptr && each.to > filled.to) correct_trip_copies(each, trip, *after);
+      if (after != nullptr && each.to > filled.to) correct_trip_copies(each, filled, trip, *after);
     }
   }
+}
+
+// Returns false if the list has the name already.
+bool add_name_once(std::vector<Bytes>& names, const Bytes& name) {
+  if (std::ranges::count(names, name) != 0) return false;
+  names.push_back(name);
+  return true;
+}
+
+// Returns true if the gap has changed.
+bool seal_counted(Gap& gap, const Coverage::Trip& trip) {
+  const auto is_copy = [&](const OpenTrip& each) {
+    return each.name == trip.way.name && each.started_at == trip.started_at;
+  };
+  const bool has_copy = std::erase_if(gap.trips.open, is_copy) != 0;
+  if (!has_copy && (trip.way.from >= gap.to || trip.way.to < gap.to)) return false;
+  return add_name_once(gap.sealed, trip.way.name) || has_copy;
+}
+
+// Returns the time from which the gap's late run would measure a trip's way.
+WallMillis next_measured_from(const Gap& gap, BytesView name) {
+  const auto trip = std::ranges::find(gap.trips.open, name, &OpenTrip::name);
+  if (trip != gap.trips.open.end()) return measured_until(*trip);
+  const auto parking = std::ranges::find(gap.trips.parked, name, &Parking::name);
+  return parking != gap.trips.parked.end() ? parking->seen_at : gap.reached;
+}
+
+void apply_late_progress(Backlog& backlog, const Gap& filled, const GapFilling::Progress& trip) {
+  for (Gap& later : backlog.row.gaps) {
+    if (later.to > filled.to && next_measured_from(later, trip.name) < trip.measured_until)
+      add_name_once(later.sealed, trip.name);
+  }
+  const auto is_shown = [&](const WatchSpan& way) {
+    return trip.has_arrived && way.name == trip.name && way.from < filled.to && way.to >= filled.to;
+  };
+  if (std::erase_if(backlog.timeline.unseen, is_shown) != 0) backlog.has_changed_timeline = true;
+}
+
+void follow_speed_after(OpenTrip& trip, const std::vector<Gap>& gaps) {
+  std::erase_if(trip.speeds, [&](const SpeedAfterGap& each) {
+    return each.gap_end == gaps.back().to || std::ranges::count(gaps, each.gap_end, &Gap::to) == 0;
+  });
+  trip.speeds.push_back({gaps.back().to});
 }
 
 // Keeps the late run from repeating the end of a visit that the sample after the gap has ended.
@@ -175,7 +221,7 @@ void BacklogStep::before_merge(const DeviceState& state, const StateLeaves& valu
         paused[*from].push_back(each.id);
     }
   }
-  if (is_late && !sample.is_in_doubt && !sample.is_duplicate) leave_out(at);
+  if (is_late) live_.coverage.leave_out(sample);
   for (auto& [from, definitions] : paused) {
     Gap& gap = backlog_.opened.emplace_back(snapshot(state, std::move(definitions), at));
     gap.reached = from;
@@ -192,14 +238,9 @@ bool BacklogStep::is_missed(const CompiledDefinition& definition, const DeviceSt
   if (newest > at && has_input_of(context_.set, definition, values))
     return !report_passed_alarm(definition, state, values, at, newest);
   if (!definition.is_trip) return false;
-  const std::optional<GeoPosition> fix = find_position(values);
-  if (!fix || calls_position_invalid(values)) return false;
+  if (!find_position(values) || calls_position_invalid(values)) return false;
   const WallMillis replaced_at = replaced_position_time(state.reported, values).value_or(0);
-  if (replaced_at > at) return replaced_at <= context_.wall + clock_tolerance;
-  // An open trip takes the newest fix, but a recorded one cannot.
-  return newest > at && live_.last_change_at(definition.id) > at &&
-         live_.find_trip(definition.name) == nullptr &&
-         has_left(live_.parking(definition.name), {at, true, fix->point(), at, {}, {}});
+  return replaced_at > at && replaced_at <= context_.wall + clock_tolerance;
 }
 
 std::optional<WallMillis> BacklogStep::find_pause(const CompiledDefinition& definition,
@@ -296,10 +337,6 @@ void BacklogStep::keep_opened() {
     }
     hold_ended_visits(context_.set, live_, gap);
     std::ranges::copy_if(live_.trips.open, std::back_inserter(gap.joined.open), is_own);
-    // A trip that the last sample has ended is recorded, with the straight way across the gap.
-    for (const OpenTrip& trip : gap.trips.open) {
-      if (live_.find_trip(trip.name) == nullptr) std::erase(gap.definitions, trip.definition);
-    }
     for (const OpenTrip& trip : gap.joined.open) {
       const bool is_known = std::ranges::count(gap.trips.open, trip.name, &OpenTrip::name) != 0;
       if (trip.started_at < gap.to && !is_known) std::erase(gap.definitions, trip.definition);
@@ -307,7 +344,31 @@ void BacklogStep::keep_opened() {
     if (gap.definitions.empty() || encoded_bytes(gap) > gap_bytes_max || !make_room(gap.to))
       continue;
     backlog_.row.gaps.push_back(std::move(gap));
-    backlog_.has_changed_gaps = true;
+    for (OpenTrip& trip : live_.trips.open) follow_speed_after(trip, backlog_.row.gaps);
+    backlog_.has_changed_gaps = live_.has_changed_trips = true;
+  }
+  settle(std::exchange(live_.coverage, {}), nullptr);
+}
+
+void BacklogStep::settle(const Coverage& coverage, const Gap* source) {
+  for (Gap& gap : backlog_.row.gaps) {
+    if (&gap == source) continue;
+    for (const Coverage::Trip& trip : coverage.trips) {
+      if (seal_counted(gap, trip)) backlog_.has_changed_gaps = true;
+    }
+    for (const WatchSpan& alert : coverage.raises) {
+      if (alert.from <= gap.to && gap.to <= alert.to && add_name_once(gap.open_alerts, alert.name))
+        backlog_.has_changed_gaps = true;
+    }
+  }
+  for (const WallMillis at : coverage.left_out) leave_out(at);
+  TimelineRow& timeline = backlog_.timeline;
+  for (const WatchSpan& way : coverage.unseen) {
+    timeline.unseen.push_back(way);
+    backlog_.has_changed_timeline = true;
+    if (timeline.unseen.size() <= gaps_max * context_.set.trips().size()) continue;
+    timeline.left_out.add_ends(timeline.unseen.front());
+    timeline.unseen.erase(timeline.unseen.begin());
   }
 }
 
@@ -354,6 +415,7 @@ void BacklogStep::leave_out(WallMillis at) {
 }
 
 void BacklogStep::fill(std::vector<LateSample> stored) {
+  keep_opened();
   std::ranges::move(std::exchange(backlog_.waiting, {}), std::back_inserter(stored));
   std::ranges::stable_sort(stored, {}, &LateSample::at);
   std::vector<bool> is_left_out(stored.size());
@@ -366,8 +428,10 @@ void BacklogStep::fill(std::vector<LateSample> stored) {
     for (auto each = first; each < end; ++each) {
       if (!filling.add(*each)) is_left_out[static_cast<std::size_t>(each - stored.begin())] = true;
     }
-    filling.finish(stored.empty());
+    const GapFilling::Outcome outcome = filling.finish(stored.empty());
     correct_later_gaps(backlog_.row.gaps, gap, before, live_);
+    for (const GapFilling::Progress& trip : outcome.trips) apply_late_progress(backlog_, gap, trip);
+    settle(outcome.coverage, &gap);
     backlog_.has_changed_gaps = true;
   }
   std::erase_if(backlog_.row.gaps, [](const Gap& each) {

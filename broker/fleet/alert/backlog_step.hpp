@@ -5,6 +5,10 @@
 // the upload pauses, gap_filling.hpp runs them in the order of their times. A gap only moves
 // forward, so each sample counts once. A late sample that no gap takes is counted as left out.
 //
+// No stretch of time counts twice. Each watch, live or late, notes in its Coverage what it has
+// counted, and settle() closes the other gaps of that time for that trip. What a watch could not
+// count is reported as left out.
+//
 // Only a device that dates its samples has gaps. A sample without a time can end one.
 //
 // No IO. Lives for one call, and borrows all that it is given. A device has at most four gaps of
@@ -69,6 +73,8 @@ class BacklogStep {
                            const StateLeaves& values, WallMillis at, WallMillis newest);
   Gap snapshot(const DeviceState& state, std::vector<std::uint64_t> definitions, WallMillis to);
   bool make_room(WallMillis newest);
+  // `source` is the gap whose late run has the coverage, or null for the live watch.
+  void settle(const Coverage& coverage, const Gap* source);
   void leave_out(WallMillis at);
 
   WatchContext context_;

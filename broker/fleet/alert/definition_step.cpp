@@ -16,14 +16,17 @@ constexpr std::size_t event_values_bytes_max = 2'048;
 }  // namespace
 
 DeviceTags DefinitionStep::tags_at(WallMillis at) const {
-  // A clock that is slightly behind must not put a live sample before the tags that were just set.
-  const bool is_batched = sample != nullptr && sample->batch_ms != 0;
-  const bool is_live = !context.is_late() && !is_batched && at + clock_tolerance >= context.wall;
+  // A time of arrival can be from a node whose clock is slightly behind.
+  const bool is_dated = sample == nullptr || sample->is_device_time || sample->batch_ms != 0;
+  const bool is_live = !context.is_late() && !is_dated && at + clock_tolerance >= context.wall;
   DeviceTags present = decode_tags(context.conditions.tags_row);
   TagHistory history;
   if (is_live || context.tag_history_row == nullptr ||
       !storage::decode_row(*context.tag_history_row, history))
     return present;
+  // These changes were made before the clock was set back.
+  std::erase_if(history.periods,
+                [this](const TagHistory::Period& each) { return each.until > context.wall; });
   return history.rewind(std::move(present), at);
 }
 
@@ -138,6 +141,7 @@ std::optional<WallMillis> DefinitionStep::follow(Truth condition) {
   if (is_new) {
     pending = &watch.alerts.pending.emplace_back(
         PendingCondition{id, now(), false, describe_values(), times_of_values()});
+    if (!definition_->is_trip) pending->alert = definition_->name;
   }
   const bool time_passes = !sample->repeats_time && sample->kind != SampleNote::Kind::tags;
   const WallMillis since = pending->since;

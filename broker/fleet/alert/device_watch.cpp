@@ -25,6 +25,11 @@ void SampleNote::compare(const ReplacedValues& replaced, std::uint64_t pause_ms)
                  pause_ms >= heartbeat_pause_min && !is_in_doubt && !is_duplicate;
 }
 
+void Coverage::leave_out(const SampleNote& sample) {
+  if (!sample.is_device_time || sample.is_in_doubt || sample.is_duplicate) return;
+  if (left_out.empty() || left_out.back() != sample.stamp.at) left_out.push_back(sample.stamp.at);
+}
+
 bool DeviceWatch::run_timer(std::uint64_t definition, std::uint64_t duration_ms, UptimeMillis now) {
   const UptimeMillis save_at = now + std::max(timer_save_interval_min, duration_ms / 16);
   const auto timer = std::ranges::find(timers, definition, &WatchTimer::definition);

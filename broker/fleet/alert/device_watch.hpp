@@ -66,6 +66,36 @@ struct WatchTimer {
   UptimeMillis save_at = 0;
 };
 
+// A stretch of time of one alert or trip. Its fields are a stored format.
+struct WatchSpan {
+  Bytes name;
+  WallMillis from = 0, to = 0;
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(name, from, to);
+  }
+};
+
+// What the steps have counted for good, and what they could not count. BacklogStep takes it.
+struct Coverage {
+  struct Trip {
+    WatchSpan way;
+    WallMillis started_at = 0;
+  };
+
+  std::vector<Trip> trips;
+  std::vector<WatchSpan> raises;     // The `for` of each raised alert.
+  std::vector<WatchSpan> unseen;     // Ways between two samples that no trip has counted.
+  std::vector<WallMillis> left_out;  // The times of samples.
+
+  bool empty() const {
+    return trips.empty() && raises.empty() && unseen.empty() && left_out.empty();
+  }
+  // Counts the sample once for all definitions, and not at all if it is known to be resent.
+  void leave_out(const SampleNote& sample);
+};
+
 struct DeviceWatch {
   AlertState alerts;
   TripState trips;
@@ -73,6 +103,7 @@ struct DeviceWatch {
   UptimeMillis batch_due = 0;  // No `for` ends by its timer before the next batch is overdue.
   std::vector<AlertEvent> events{};
   std::size_t event_bytes = 0;
+  Coverage coverage{};
   // Each is set when its row has to be written.
   bool has_changed_alerts = false, has_changed_trips = false;
 

@@ -19,6 +19,7 @@ std::uint64_t less_or_zero(std::uint64_t whole, std::uint64_t part) {
 void take_distances(OpenTrip& trip, const OpenTrip& counted) {
   trip.distance_mm = less_or_zero(trip.distance_mm, counted.distance_mm);
   trip.odometer_mm = less_or_zero(trip.odometer_mm, counted.odometer_mm);
+  trip.unread_mm = std::min(trip.unread_mm, trip.distance_mm);
 }
 
 // The sample after a gap can lack a fix or the odometer. The live trip then measures from values
@@ -30,6 +31,7 @@ void measure_from_place(OpenTrip& trip, const GeoPosition& from, const GeoPositi
   }
   const double mm = 1000 * metres_between(from.point(), late.point());
   trip.distance_mm = less_or_zero(trip.distance_mm, static_cast<std::uint64_t>(std::llround(mm)));
+  trip.unread_mm = std::min(trip.unread_mm, trip.distance_mm);
 }
 
 void measure_from_reading(OpenTrip& trip, const std::optional<OdometerReading>& late) {
@@ -43,6 +45,7 @@ void measure_from_reading(OpenTrip& trip, const std::optional<OdometerReading>& 
 }
 
 void start_at_parking(OpenTrip& trip, const Parking& late) {
+  trip.counted_from = std::max(trip.counted_from, late.seen_at);
   measure_from_reading(trip, late.odometer);
   if (!trip.start || !late.place || trip.start->at >= late.place->at) return;
   trip.measured = {};
@@ -53,6 +56,7 @@ void start_at_parking(OpenTrip& trip, const Parking& late) {
 
 void update_parking(Parking& live, const Parking& late) {
   const auto time_of = [](const auto& value) { return value ? value->at : 0; };
+  live.seen_at = std::max(live.seen_at, late.seen_at);
   if (time_of(live.odometer) < std::max(time_of(late.odometer), time_of(late.place)))
     live.odometer = late.odometer;
   if (time_of(live.place) >= time_of(late.place)) return;
@@ -70,19 +74,20 @@ GapFilling::GapFilling(const WatchContext& context, StateReading& reading, Devic
   run_.state.fixes = std::move(gap.fixes);
   run_.watch = {std::move(gap.alerts), std::move(gap.trips)};
   const auto is_lost = [this](std::uint64_t definition) {
-    const auto joined = std::ranges::find(gap_.joined.open, definition, &OpenTrip::definition);
-    const bool is_recorded = joined != gap_.joined.open.end() &&
-                             (joined->started_at < gap_.to || has_long_lead_in(*joined)) &&
-                             find_live(*joined) == nullptr;
-    return is_recorded || context_.set.find(definition) == nullptr;
+    const CompiledDefinition* const found = context_.set.find(definition);
+    return found == nullptr ||
+           (found->is_trip && std::ranges::count(gap_.sealed, found->name) != 0);
   };
-  // A late trip that waits is recorded as it is, unless a live trip has taken over its way.
+  // A late trip that waits is recorded as it is, unless a live trip has counted across its way.
   for (const std::uint64_t definition : gap.definitions) {
     const auto late = std::ranges::find(run_.watch.trips.open, definition, &OpenTrip::definition);
     if (late == run_.watch.trips.open.end() || !is_lost(definition)) continue;
     const OpenTrip* const joined = find_joined(late->name);
-    if (joined == nullptr || joined->started_at != late->started_at)
+    if (joined == nullptr || joined->started_at == gap.to) {
       end_trip(run_.watch, late->name, context_.device, TripEnd::silence, true);
+    } else if (joined->started_at != late->started_at) {
+      run_.watch.coverage.unseen.push_back({late->name, late->started_at, gap.reached});
+    }
   }
   is_whole_ = std::erase_if(gap.definitions, is_lost) == 0;
   std::erase_if(run_.watch.trips.open, [&](const OpenTrip& each) {
@@ -121,21 +126,22 @@ void GapFilling::take_events() {
   }
 }
 
-void GapFilling::finish(bool is_final) {
+GapFilling::Outcome GapFilling::finish(bool is_final) {
   // A tracker reports less often once the car stands.
   const auto is_parked = [this](const OpenTrip& trip) {
     return run_.watch.find_pending(trip.definition) != nullptr && find_joined(trip.name) == nullptr;
   };
   const std::vector<OpenTrip>& trips = run_.watch.trips.open;
   const bool has_parked = !trips.empty() && std::ranges::all_of(trips, is_parked);
-  if (is_final || gap_.reached + (has_parked ? gap_step_ms_max : gap_.step_ms) >= gap_.to) {
+  const bool is_complete = gap_.reached + (has_parked ? gap_step_ms_max : gap_.step_ms) >= gap_.to;
+  if (is_final || is_complete) {
     step(run_, gap_.last_sample, gap_.to);
     take_events();
     close_alerts();
     close_trips();
-    move_parking(run_.watch);
+    Outcome outcome{run_.watch.coverage, move_parking(run_.watch, is_complete)};
     gap_.reached = gap_.to;
-    return;
+    return outcome;
   }
   // The upload may have broken off, or the tracker may have slept for the rest of the gap.
   end_lasted_stops();
@@ -152,11 +158,19 @@ void GapFilling::finish(bool is_final) {
     if (begins_after || std::ranges::none_of(whole.watch.events, has_ended))
       join(trip, whole.watch);
   }
-  move_parking(whole.watch);
+  Outcome outcome{run_.watch.coverage, move_parking(whole.watch, false)};
+  outcome.coverage.unseen = std::move(whole.watch.coverage.unseen);
+  for (const OpenTrip& trip : trips) {
+    const OpenTrip* const joined = find_joined(trip.name);
+    if (joined == nullptr || joined->started_at != trip.started_at)
+      outcome.coverage.trips.push_back(
+          {{trip.name, trip.counted_from, gap_.reached}, trip.started_at});
+  }
   gap_.values = std::move(run_.state.reported);
   gap_.fixes = std::move(run_.state.fixes);
   gap_.alerts = std::move(run_.watch.alerts);
   gap_.trips = std::move(run_.watch.trips);
+  return outcome;
 }
 
 // ---- alerts ------------------------------------------------------------------------------------
@@ -178,10 +192,9 @@ bool GapFilling::join_pending(const AlertEvent& raised) {
   const std::vector<CompiledDefinition>& alerts = context_.set.alerts();
   const auto alert = std::ranges::find(alerts, raised.name, &CompiledDefinition::name);
   if (alert == alerts.end()) return false;
-  const auto open = std::ranges::find(live_.alerts.open, raised.name, &OpenAlert::name);
-  if (open != live_.alerts.open.end()) return open->raised_at == gap_.to + alert->for_ms;
   PendingCondition* const pending = live_.find_pending(alert->id);
-  if (pending == nullptr || pending->since != gap_.to || pending->is_unknown) return false;
+  if (pending == nullptr || pending->since > gap_.to) return false;
+  pending->is_unknown = false;
   pending->since = less_or_zero(raised.at, alert->for_ms);
   live_.has_changed_alerts = true;
   return true;
@@ -216,15 +229,23 @@ bool GapFilling::join(const OpenTrip& late, DeviceWatch& late_watch) {
   OpenTrip* const joined = find_joined(late.name);
   OpenTrip* const trip = joined != nullptr ? find_live(*joined) : nullptr;
   if (trip == nullptr) return false;
+  if (late.started_at > gap_.to) return true;  // A tag has begun it.
   take_distances(*trip, *joined);
   // A trip that has moved its start, as after a ferry, has not counted the way to it.
   const bool has_moved_start = trip->start != joined->start;
   if (!has_moved_start && joined->last && late.last && joined->last->at < late.last->at)
     measure_from_place(*trip, *joined->last, *late.last);
+  if (trip->odometer && trip->odometer->at < gap_.to && trip->unread_mm == trip->distance_mm)
+    trip->unread_mm += late.unread_mm;
   measure_from_reading(*trip, late.odometer);
   trip->distance_mm += late.distance_mm;
   trip->odometer_mm += late.odometer_mm;
-  raise_top_speed(*trip, late.top_speed);
+  replace_top_speed(*trip, gap_.to, late.top_speed);
+  for (SpeedAfterGap& each : trip->speeds) {
+    const auto same = std::ranges::find(late.speeds, each.gap_end, &SpeedAfterGap::gap_end);
+    if (same != late.speeds.end()) raise_speed(each.top_speed, same->top_speed);
+  }
+  trip->counted_from = late.counted_from;
   trip->started_at = late.started_at;
   if (late.start) {
     trip->start = late.start;
@@ -257,8 +278,9 @@ void GapFilling::split(OpenTrip& joined) {
   take_distances(*trip, joined);
   trip->started_at = joined.started_at = gap_.to;
   trip->start = joined.start = joined.last;
-  if (trip->top_speed == joined.top_speed)
-    trip->top_speed.clear();  // Else it is from after the gap.
+  trip->counted_from = gap_.reached;
+  joined.top_speed.clear();
+  replace_top_speed(*trip, gap_.to, {});
   trip->measured = {};
   joined.distance_mm = joined.odometer_mm = 0;
 }
@@ -278,10 +300,8 @@ void GapFilling::end_lasted_stops() {
 void GapFilling::close_trips() {
   DeviceWatch& watch = run_.watch;
   for (std::size_t left = watch.trips.open.size(); left != 0; --left) {
-    OpenTrip& trip = watch.trips.open[left - 1];
+    const OpenTrip& trip = watch.trips.open[left - 1];
     if (join(trip, watch) || trip.started_at >= gap_.to) continue;
-    // A live trip that has begun at the gap's end and is recorded has counted a part of this way.
-    if (const OpenTrip* const joined = find_joined(trip.name)) take_distances(trip, *joined);
     const bool has_stopped = watch.find_pending(trip.definition) != nullptr;
     end_trip(watch, trip.name, context_.device, has_stopped ? TripEnd::stopped : TripEnd::silence,
              true);
@@ -289,20 +309,27 @@ void GapFilling::close_trips() {
   take_events();
 }
 
-void GapFilling::move_parking(DeviceWatch& late_watch) {
+std::vector<GapFilling::Progress> GapFilling::move_parking(DeviceWatch& late_watch,
+                                                           bool is_complete) {
+  std::vector<Progress> progress;
   for (const CompiledDefinition& definition : context_.set.trips()) {
     if (std::ranges::count(gap_.definitions, definition.id) == 0) continue;
     const OpenTrip* const late = late_watch.find_trip(definition.name);
     const Parking parking =
         late != nullptr ? parking_after(*late, true) : late_watch.parking(definition.name);
     OpenTrip* const trip = live_.find_trip(definition.name);
+    const auto& place = trip != nullptr ? trip->start : live_.parking(definition.name).place;
+    const bool is_there = place && !has_left(parking, {0, true, place->point(), 0, {}, {}});
+    progress.push_back({definition.name, std::min(parking.seen_at, gap_.reached),
+                        is_complete || parking.seen_at >= gap_.to || is_there});
     if (trip == nullptr) {
       update_parking(live_.parking(definition.name), parking);
-    } else if (trip->started_at > gap_.to) {
+    } else if (trip->started_at > gap_.to || (trip->started_at == gap_.to && late == nullptr)) {
       start_at_parking(*trip, parking);
     }
     live_.has_changed_trips = true;
   }
+  return progress;
 }
 
 }  // namespace naru::broker

@@ -21,6 +21,17 @@ namespace naru::broker {
 
 class GapFilling {
  public:
+  // How far the late run has followed the device for one trip.
+  struct Progress {
+    Bytes name;
+    WallMillis measured_until = 0;
+    bool has_arrived = false;  // Set if it has reached the place that the live watch knows.
+  };
+  struct Outcome {
+    Coverage coverage;
+    std::vector<Progress> trips;
+  };
+
   // It overwrites `reading`, and adds the late events to the live watch.
   GapFilling(const WatchContext& context, StateReading& reading, DeviceWatch& live, Gap& gap);
 
@@ -29,7 +40,7 @@ class GapFilling {
   bool add(const LateSample& sample);
   // Call once, after the samples. Closes the gap, by setting `reached` to `to`, if no further
   // sample fits into it or `is_final` is set.
-  void finish(bool is_final);
+  Outcome finish(bool is_final);
 
  private:
   // The late run, at one time.
@@ -42,7 +53,7 @@ class GapFilling {
   void take_events();
   void pair_alert_event(AlertEvent event);
   void close_alerts();
-  // Returns true if the live watch raises the alert for the same stretch, after its own `for`.
+  // Returns true if the live watch is in the `for` of the same stretch, and will raise the alert.
   bool join_pending(const AlertEvent& raised);
   // Returns the live trip that this entry of Gap::joined stands for, or null if that has ended.
   OpenTrip* find_live(const OpenTrip& joined);
@@ -55,7 +66,8 @@ class GapFilling {
   void end_lasted_stops();
   void close_trips();
   // Moves the start of the trip after the gap to where the late run has left the device.
-  void move_parking(DeviceWatch& late_watch);
+  // `is_complete` is set if the samples have reached the end of the gap.
+  std::vector<Progress> move_parking(DeviceWatch& late_watch, bool is_complete);
 
   WatchContext context_;
   StateReading& reading_;

@@ -178,6 +178,7 @@ void LaneAlerts::on_tags_changed(LaneState& lane, BytesView device, const Device
 
 void LaneAlerts::store(LaneState& lane, BytesView device, WatchDraft draft, UnitDraft& unit) {
   WatchRows rows = rows_of(lane, device);
+  if (stores_details() && !draft.watch.coverage.empty()) load_backlog(lane, device, draft);
   if (draft.backlog) {
     std::vector<LateSample> overflow;
     const bool is_full = rows.is_full(*draft.backlog);
@@ -415,7 +416,8 @@ LaneAlerts::Erased LaneAlerts::erase_between(LaneState& lane, BytesView device, 
   if (stores_details() && rows_.latest(lane, {DeviceRowKind::state, device}) != nullptr)
     erase_backlog(lane, device, {from, to}, draft, unit);
   watch.alerts.visits.clear();
-  for (Parking& each : watch.trips.parked) each = {each.name, {}, {}, each.was_cut, each.tags};
+  for (Parking& each : watch.trips.parked)
+    each = {each.name, {}, {}, each.was_cut, each.tags, each.seen_at, each.recorded_until};
   const auto overlaps = [&](const OpenTrip& trip) {
     return trip.started_at <= to && from <= context_.wall;
   };

@@ -41,19 +41,19 @@ Bytes trip_place_json(const std::optional<GeoPosition>& place) {
   return json.finish();
 }
 
-// An odometer that is far behind the fixes is stuck, or has not been reported.
+// An odometer that is far behind the fixes is stuck.
 bool is_odometer_behind(const OpenTrip& trip) {
   constexpr std::uint64_t lag_mm_max = 1'000'000, lag_ms_max = 60'000;
   if (!trip.odometer || !trip.last) return false;
   const bool misses_end = trip.odometer->at + lag_ms_max < trip.last->at;
-  return trip.distance_mm > (misses_end ? 1 : 2) * trip.odometer_mm + lag_mm_max;
+  return trip.distance_mm > (misses_end ? 1 : 2) * trip.odometer_mm + trip.unread_mm + lag_mm_max;
 }
 
 void write_trip_measures(const OpenTrip& trip, JsonObjectWriter& json) {
   const bool is_by_odometer =
       trip.odometer && !is_odometer_behind(trip) && (trip.odometer_mm != 0 || !trip.last);
   const bool is_known = is_by_odometer || trip.last;
-  const std::uint64_t mm = is_by_odometer ? trip.odometer_mm : trip.distance_mm;
+  const std::uint64_t mm = is_by_odometer ? trip.odometer_mm + trip.unread_mm : trip.distance_mm;
   json.raw("distance_m", is_known ? std::to_string((mm + 500) / 1000) : "");
   json.text("distance_source", is_by_odometer ? "odometer" : is_known ? "positions" : "");
   json.raw("top_speed", trip.top_speed);
@@ -101,6 +101,7 @@ void undo_jump(OpenTrip& trip, GeoPosition& last, GeoPoint to, const TripSample&
   if (is_beyond_speed(trip, before, to, sample) || 2 * metres_between(before.point(), to) > jump)
     return;
   trip.distance_mm -= std::min(trip.distance_mm, millimetres(jump));
+  trip.unread_mm -= std::min(trip.unread_mm, millimetres(jump));
   last = before;
 }
 
@@ -110,7 +111,8 @@ bool can_rise(const OpenTrip& trip, const OdometerReading& from, std::uint64_t t
               const TripSample& sample) {
   constexpr std::uint64_t mm_per_ms_max = 150, unseen_ms_max = 3'600'000;
   const double slack_m = from.at < trip.started_at ? lead_in_m_max : 1'000;
-  const bool is_near = trip.start && trip.start->at < trip.started_at && !has_long_lead_in(trip);
+  const bool is_near = trip.start && trip.start->at < trip.started_at &&
+                       std::max(trip.distance_mm, trip.odometer_mm) <= millimetres(handover_m_max);
   const WallMillis left_at =
       trip.started_at - (is_near ? 0 : std::min(trip.started_at, unseen_ms_max));
   const std::uint64_t millis = millis_since(std::max(from.at, left_at), sample);
@@ -123,6 +125,21 @@ void undo_spike(OpenTrip& trip, const OdometerReading& high, const OdometerReadi
   const std::uint64_t fall = high.mm - std::min(high.mm, low.mm);
   const bool is_reset = low.mm < fall && can_rise(trip, {0, high.at}, low.mm, sample);
   if (!is_reset && fall <= trip.odometer_mm) trip.odometer_mm -= fall;
+}
+
+// A reading between two fixes belongs to the nearer one.
+bool has_read_step(const OpenTrip& trip, const GeoPosition& last, const TripSample& sample) {
+  if (!trip.odometer || sample.odometer_mm != trip.odometer->mm) return false;
+  if (!sample.is_device_time) return sample.is_odometer_current;
+  return 2 * sample.odometer_at >= std::max(last.at, trip.started_at) + sample.position_at;
+}
+
+// Returns true if the speed is the new top speed.
+bool note_speed(Bytes& top, double speed) {
+  if (!top.empty() && speed <= nearest_double(top)) return false;
+  top.clear();
+  append_json(top, Value::of(speed));
+  return true;
 }
 
 // Returns false if the step is drift.
@@ -139,6 +156,7 @@ bool add_step(OpenTrip& trip, GeoPosition& last, GeoPoint to, const TripSample& 
                              : can_fly(last.point(), to, millis_since(last.at, sample));
   if (is_driven) {
     trip.distance_mm += millimetres(step);
+    if (trip.odometer && !has_read_step(trip, last, sample)) trip.unread_mm += millimetres(step);
     if (last.at >= trip.started_at && is_beyond_speed(trip, last, to, sample))
       trip.before_jump = last;
   } else if (trip.distance_mm == 0) {
@@ -156,10 +174,32 @@ GeoPosition trip_place(GeoPoint point, WallMillis at) {
   return place;
 }
 
-void raise_top_speed(OpenTrip& trip, BytesView speed) {
-  if (speed.empty()) return;
-  if (trip.top_speed.empty() || nearest_double(speed) > nearest_double(trip.top_speed))
-    trip.top_speed = speed;
+void raise_speed(Bytes& top, BytesView speed) {
+  if (!speed.empty()) note_speed(top, nearest_double(speed));
+}
+
+void replace_top_speed(OpenTrip& trip, WallMillis gap_end, BytesView speed) {
+  const auto after = std::ranges::find(trip.speeds, gap_end, &SpeedAfterGap::gap_end);
+  if (after == trip.speeds.end()) return;
+  trip.top_speed = speed;
+  raise_speed(trip.top_speed, after->top_speed);
+}
+
+bool has_new_reading(const std::optional<OdometerReading>& known, const TripSample& sample) {
+  if (!known) return sample.is_odometer_current;
+  return sample.odometer_mm != known->mm &&
+         (sample.is_odometer_current || sample.odometer_at > known->at);
+}
+
+bool is_unseen_way(const Parking& parking, const TripSample& sample) {
+  if (sample.speed.is_number() && std::abs(sample.speed.number()) >= moving_speed_min &&
+      !parking.was_cut)
+    return false;
+  const double limit_m = parking.was_cut ? drift_at_rest_m : handover_m_max;
+  if (parking.odometer && sample.odometer_mm > parking.odometer->mm + millimetres(limit_m))
+    return true;
+  return parking.place && sample.position &&
+         metres_between(parking.place->point(), *sample.position) > limit_m;
 }
 
 bool has_left(const Parking& parking, const TripSample& sample) {
@@ -170,12 +210,9 @@ bool has_left(const Parking& parking, const TripSample& sample) {
 bool extend_trip(OpenTrip& trip, const TripSample& sample, bool is_stopping) {
   const bool has_speed = sample.speed.is_number() && std::isfinite(sample.speed.number());
   const bool is_moving = has_speed && std::abs(sample.speed.number()) >= moving_speed_min;
-  bool is_changed = false;
-  if (has_speed &&
-      (trip.top_speed.empty() || sample.speed.number() > nearest_double(trip.top_speed))) {
-    trip.top_speed.clear();
-    append_json(trip.top_speed, Value::of(sample.speed.number()));
-    is_changed = true;
+  bool is_changed = has_speed && note_speed(trip.top_speed, sample.speed.number());
+  for (SpeedAfterGap& each : trip.speeds) {
+    if (has_speed && note_speed(each.top_speed, sample.speed.number())) is_changed = true;
   }
   if (is_moving && !std::exchange(trip.has_moved, true)) is_changed = true;
   if (!sample.position) return is_changed;
@@ -191,6 +228,8 @@ bool extend_trip(OpenTrip& trip, const TripSample& sample, bool is_stopping) {
     trip.start = trip.last;
     trip.measured = {};
     trip.measured.add(sample.position_at);
+    trip.counted_from =
+        std::min(trip.odometer ? trip.counted_from : trip.started_at, sample.position_at);
   }
   trip.has_moved = is_moving;
   return true;
@@ -200,10 +239,12 @@ bool extend_trip(OpenTrip& trip, const TripSample& sample, bool is_stopping) {
 // on from it, the odometer was reset or has caught up with a way before the trip.
 bool read_odometer(OpenTrip& trip, const TripSample& sample) {
   if (!trip.odometer) trip.odometer_mm = trip.distance_mm;
-  if (!sample.odometer_mm || (!trip.odometer && !sample.is_odometer_current)) return false;
+  if (!sample.odometer_mm) return false;
   const OdometerReading reading{*sample.odometer_mm, sample.at};
   const std::optional<OdometerReading> known = trip.odometer, odd = trip.odd_odometer;
-  if ((known && reading.mm == known->mm) || (odd && reading.mm == odd->mm)) return false;
+  if (known && reading.mm == known->mm && trip.last && sample.odometer_at >= trip.last->at)
+    return std::exchange(trip.unread_mm, 0) != 0;
+  if (!has_new_reading(known, sample) || (odd && reading.mm == odd->mm)) return false;
   if (known) {
     const bool follows_known = can_rise(trip, *known, reading.mm, sample);
     const bool follows_odd = odd && can_rise(trip, *odd, reading.mm, sample);
@@ -218,6 +259,7 @@ bool read_odometer(OpenTrip& trip, const TripSample& sample) {
     }
   }
   trip.odometer = reading;
+  trip.unread_mm = 0;
   trip.odd_odometer.reset();
   return true;
 }
@@ -230,19 +272,38 @@ void leave_parking(OpenTrip& trip, const Parking& parking, const TripSample& sam
     trip.start = trip.last = parking.place;
     trip.measured.add(parking.place->at);
   }
-  if (!parking.odometer) return;
-  const bool is_near = sample.is_odometer_current &&
+  const bool is_near = parking.odometer && sample.is_odometer_current &&
                        sample.odometer_mm <= parking.odometer->mm + millimetres(handover_m_max);
   if (has_same_tags || is_near) trip.odometer = parking.odometer;
+  trip.counted_from = trip.start || trip.odometer ? parking.seen_at : trip.started_at;
+  trip.recorded_until = parking.recorded_until;
 }
 
 Parking parking_after(const OpenTrip& trip, bool was_cut) {
-  return {trip.name, trip.last, is_odometer_behind(trip) ? std::nullopt : trip.odometer, was_cut,
-          trip.tags};
+  std::optional<OdometerReading> odometer = is_odometer_behind(trip) ? std::nullopt : trip.odometer;
+  // The next reading includes the way that the fixes have given to this trip.
+  if (odometer && trip.last && trip.unread_mm != 0)
+    odometer = {odometer->mm + trip.unread_mm, trip.last->at};
+  return {trip.name,          trip.last, odometer, was_cut, trip.tags, measured_until(trip),
+          trip.recorded_until};
 }
 
-bool has_long_lead_in(const OpenTrip& trip) {
-  return std::max(trip.distance_mm, trip.odometer_mm) > millimetres(handover_m_max);
+void move_start(OpenTrip& trip, const TripSample& sample) {
+  OpenTrip moved{trip.name, trip.definition, trip.started_at};
+  moved.heard_at = trip.heard_at;
+  moved.tags = trip.tags;
+  moved.speeds = std::move(trip.speeds);
+  Parking parking{trip.name, {}, {}, false, trip.tags, sample.at, trip.recorded_until};
+  if (sample.position) parking.place = trip_place(*sample.position, sample.position_at);
+  if (sample.is_odometer_current) parking.odometer = {sample.odometer_mm.value_or(0), sample.at};
+  leave_parking(moved, parking, sample);
+  trip = std::move(moved);
+}
+
+WallMillis measured_until(const OpenTrip& trip) {
+  const WallMillis fixed_at = trip.last ? trip.last->at : trip.heard_at;
+  return std::max(trip.counted_from,
+                  trip.odometer ? std::min(trip.odometer->at, fixed_at) : fixed_at);
 }
 
 std::optional<bool> stays_put(const OpenTrip& trip, const TripSample& sample, bool is_stopping) {
@@ -269,6 +330,9 @@ void end_trip(DeviceWatch& watch, BytesView name, BytesView device, TripEnd reas
     stopped_at = stop->since;
   const WallMillis moved_at = std::max(trip->heard_at, trip->last ? trip->last->at : 0);
   watch.add_event(trip_event(*trip, device, stopped_at.value_or(moved_at), reason, is_late));
+  trip->recorded_until = watch.events.back().at;
+  watch.coverage.trips.push_back(
+      {{trip->name, trip->counted_from, trip->recorded_until}, trip->started_at});
   watch.cancel(trip->definition);
   watch.parking(trip->name) = parking_after(*trip, !stopped_at);
   watch.trips.open.erase(trip);

@@ -16,6 +16,7 @@ struct TripSample {
   Value speed;  // Null unless it is recent.
   std::optional<std::uint64_t> odometer_mm;
   bool is_odometer_current = false;  // If not, no distance is measured from this reading.
+  WallMillis odometer_at = 0;
 };
 
 enum class TripEnd : std::uint8_t {
@@ -37,15 +38,23 @@ bool read_odometer(OpenTrip& trip, const TripSample& sample);
 void leave_parking(OpenTrip& trip, const Parking& parking, const TripSample& sample);
 // Returns where the next trip starts if this one ends now.
 Parking parking_after(const OpenTrip& trip, bool was_cut);
-// For a trip that has just begun: returns true if it has counted more than the way from a car park.
-bool has_long_lead_in(const OpenTrip& trip);
+// Makes the trip count from this sample, which is older than the trip.
+void move_start(OpenTrip& trip, const TripSample& sample);
+// Returns the time of the older of the fix and the reading from which the trip measures on.
+WallMillis measured_until(const OpenTrip& trip);
 // Returns whether the fix is within the drift around the last one, or nothing without both.
 std::optional<bool> stays_put(const OpenTrip& trip, const TripSample& sample, bool is_stopping);
 // Keeps the higher one. `speed` is a JSON number, or empty.
-void raise_top_speed(OpenTrip& trip, BytesView speed);
+void raise_speed(Bytes& top, BytesView speed);
+// Makes `speed` the top speed up to the end of a gap, if the trip was open then.
+void replace_top_speed(OpenTrip& trip, WallMillis gap_end, BytesView speed);
 
 // Returns true if the sample's position is beyond the drift around the parking place.
 bool has_left(const Parking& parking, const TripSample& sample);
+// Returns true if the sample has another reading, which is not left over from before `known`.
+bool has_new_reading(const std::optional<OdometerReading>& known, const TripSample& sample);
+// Returns true if the vehicle stands further from its parking place than manoeuvring explains.
+bool is_unseen_way(const Parking& parking, const TripSample& sample);
 GeoPosition trip_place(GeoPoint point, WallMillis at);
 
 // Returns the JSON object that lists the trip while it is open.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/fleet/alert/open_trip.hpp"
+#include "broker/rules/evidence.hpp"
 
 namespace naru::broker {
 namespace {
@@ -33,10 +34,11 @@ TripSample measure_sample(DefinitionStep& step) {
   const Value metres = step.context.stores_details ? step.evaluate(trip.odometer) : Value{};
   if (metres.is_number() && metres.number() > 0 && metres.number() < odometer_m_max)
     sample.odometer_mm = static_cast<std::uint64_t>(std::llround(metres.number() * 1000));
-  sample.is_odometer_current =
-      sample.odometer_mm && std::ranges::any_of(trip.odometer_inputs, [&](std::size_t input) {
-        return step.reading.field(input).at + odometer_age_max >= at;
-      });
+  for (const std::size_t input : trip.odometer_inputs) {
+    if (sample.odometer_mm)
+      sample.odometer_at = std::max(sample.odometer_at, step.reading.field(input).at);
+  }
+  sample.is_odometer_current = sample.odometer_mm && sample.odometer_at + odometer_age_max >= at;
   return sample;
 }
 
@@ -61,18 +63,29 @@ bool shows_activity(const DefinitionStep& step, bool has_had_fix) {
 }
 
 // The position can arrive just before the speed that begins a trip, so it alone moves nothing.
+// Returns true if the parking has to be written.
+bool follow_parked(DefinitionStep& step, Parking& parking, const TripSample& sample) {
+  const bool is_away = has_left(parking, sample);
+  const bool moves = is_away && (!parking.place || reports_trip_values(step));
+  const bool reads = has_new_reading(parking.odometer, sample);
+  if (moves && sample.position_at <= parking.recorded_until)
+    step.watch.coverage.leave_out(*step.sample);
+  if ((moves || reads) && is_unseen_way(parking, sample))
+    step.watch.coverage.unseen.push_back({parking.name, parking.seen_at, sample.at});
+  if (moves) parking.place = trip_place(sample.position.value_or(GeoPoint{}), sample.position_at);
+  if (reads) parking.odometer = {sample.odometer_mm.value_or(0), sample.at};
+  if (moves || !is_away) {
+    const WallMillis seen_at = std::min(parking.place ? sample.position_at : sample.at,
+                                        parking.odometer ? sample.odometer_at : sample.at);
+    parking.seen_at = std::max(parking.seen_at, seen_at);
+  }
+  return moves || reads;
+}
+
 void stay_parked(DefinitionStep& step, const TripSample& sample, bool has_stopped) {
   Parking& parking = step.watch.parking(step.definition().name);
-  bool is_changed = has_stopped && std::exchange(parking.was_cut, false);
-  if (has_left(parking, sample) && (!parking.place || reports_trip_values(step))) {
-    parking.place = trip_place(sample.position.value_or(GeoPoint{}), sample.position_at);
-    is_changed = true;
-  }
-  if (sample.odometer_mm && (parking.odometer ? parking.odometer->mm != *sample.odometer_mm
-                                              : sample.is_odometer_current)) {
-    parking.odometer = {*sample.odometer_mm, sample.at};
-    is_changed = true;
-  }
+  bool is_changed = follow_parked(step, parking, sample);
+  if (has_stopped && std::exchange(parking.was_cut, false)) is_changed = true;
   if (step.sample->kind == SampleNote::Kind::report && has_stopped) {
     const Bytes tags = step.describe_tags(sample.at);
     if (std::exchange(parking.tags, tags) != tags) {
@@ -110,8 +123,12 @@ bool measure_trip(DefinitionStep& step, OpenTrip& trip, const TripSample& sample
     return trip.distance_mm + (trip.odometer ? trip.odometer_mm : 0);
   };
   const std::uint64_t before = distances();
-  const bool is_stopped = step.watch.find_pending(trip.definition) != nullptr && ends != false;
+  const WallMillis counted_from = trip.counted_from;
+  const PendingCondition* const stop = step.watch.find_pending(trip.definition);
+  const bool is_stopped = stop != nullptr && ends != false && sample.at > stop->since;
   bool is_changed = !is_stopped && extend_trip(trip, sample, ends == true);
+  if (counted_from != 0 && trip.counted_from > counted_from)
+    step.watch.coverage.unseen.push_back({trip.name, counted_from, trip.counted_from});
   if (read_odometer(trip, sample)) is_changed = true;
   const bool goes_on =
       !is_stopped && (distances() != before || shows_activity(step, trip.last.has_value()));
@@ -178,11 +195,44 @@ void apply_late_fix(DefinitionStep& step) {
   const WallMillis at = step.sample->stamp.at;
   OpenTrip* const trip = step.watch.find_trip(step.definition().name);
   const PendingCondition* const stop = step.watch.find_pending(step.definition().id);
-  if (trip == nullptr || step.reading.position_at() != at || at < trip->started_at ||
-      (stop != nullptr && at > stop->since))
+  const bool has_fix = step.reading.position_at() == at;
+  const WallMillis recorded_until = trip != nullptr
+                                        ? trip->recorded_until
+                                        : step.watch.parking(step.definition().name).recorded_until;
+  const auto is_reported = [&](std::size_t input) { return step.reading.field(input).at == at; };
+  if ((has_fix && at <= recorded_until) ||
+      std::ranges::any_of(step.definition().inputs, is_reported))
+    step.watch.coverage.leave_out(*step.sample);
+  if (trip == nullptr || !has_fix || at < trip->started_at || (stop != nullptr && at > stop->since))
     return;
-  const TripSample sample{at, step.sample->is_device_time, step.reading.position(), at, {}, {}};
+  TripSample sample = measure_sample(step);
+  sample.speed = {};
   if (extend_trip(*trip, sample, false)) step.watch.has_changed_trips = true;
+}
+
+bool apply_before_trip(DefinitionStep& step) {
+  const CompiledDefinition& definition = step.definition();
+  OpenTrip* const trip = step.watch.find_trip(definition.name);
+  // A later start was stored before the clock was set back.
+  if (trip == nullptr || step.now() >= trip->started_at ||
+      trip->started_at > step.context.wall + clock_tolerance)
+    return false;
+  const TripSample sample = measure_sample(step);
+  Parking parking = parking_after(*trip, false);
+  if (sample.position_at > sample.at ||
+      (!has_left(parking, sample) && !has_new_reading(parking.odometer, sample)))
+    return true;
+  step.watch.has_changed_trips = true;
+  if (step.test(definition.on) != true || step.test(definition.off) == true) {
+    move_start(*trip, sample);
+    return true;
+  }
+  parking.tags = step.describe_tags(parking.seen_at);
+  step.watch.parking(definition.name) = std::move(parking);
+  step.watch.cancel(definition.id);
+  std::erase_if(step.watch.trips.open,
+                [&](const OpenTrip& each) { return each.name == definition.name; });
+  return false;
 }
 
 bool has_stayed(DefinitionStep& step) {

@@ -19,8 +19,13 @@ namespace naru::broker {
 void pass_trip_time(DefinitionStep& step);
 // REQUIRES: the step has a sample.
 void apply_to_trip(DefinitionStep& step);
-// For a late sample: adds its fix to the open trip if no newer fix is known.
+// For a late sample: adds its fix to the open trip if no newer fix is known. The sample is left
+// out if it has more than a fix, or if its trip is recorded.
 void apply_late_fix(DefinitionStep& step);
+// A tag can begin a trip before older samples arrive. Such a sample only moves the trip's start,
+// and the result is true. If it belongs to a trip of its own tags, the later trip is withdrawn
+// instead.
+bool apply_before_trip(DefinitionStep& step);
 // Returns true if the device is still where its trip or its parking place has it.
 bool has_stayed(DefinitionStep& step);
 

@@ -168,6 +168,7 @@ LeftOutSamples committed_left_out(const DeviceTable& table, BytesView device) {
   const auto timeline =
       decode_watch_row<TimelineRow>(table.find({DeviceRowKind::timeline, device}));
   LeftOutSamples left_out = timeline.left_out;
+  for (const WatchSpan& way : timeline.unseen) left_out.add_ends(way);
   for (std::uint32_t number = 1; number <= timeline.waiting_rows; ++number) {
     const auto row = decode_watch_row<LateSamplesRow>(
         table.find({DeviceRowKind::late_samples, waiting_row_id(device, number)}));
@@ -180,8 +181,7 @@ LeftOutSamples committed_left_out(const DeviceTable& table, BytesView device) {
       if (!gap.is_filling ||
           (joined != gap.joined.open.end() && joined->started_at == trip.started_at))
         continue;
-      left_out.add(trip.started_at);
-      left_out.add(gap.reached);
+      left_out.add_ends({trip.name, trip.started_at, gap.reached});
     }
   }
   return left_out;

@@ -53,7 +53,7 @@ using OpenAlertsVisitor = std::function<bool(const Bytes&, std::vector<OpenAlert
 using OpenTripsVisitor = std::function<bool(const Bytes&, std::vector<OpenTrip>&)>;
 void each_open_alerts(const DeviceTable& table, BytesView first, const OpenAlertsVisitor& visit);
 void each_open_trips(const DeviceTable& table, BytesView first, const OpenTripsVisitor& visit);
-// Includes the samples that wait, and the first and last sample of each late trip that does.
+// Includes the samples that wait, and the ends of each unseen way and of each waiting late trip.
 LeftOutSamples committed_left_out(const DeviceTable& table, BytesView device);
 
 }  // namespace naru::broker

@@ -96,6 +96,7 @@ void WatchStep::run_definition(DefinitionStep& step, const CompiledDefinition& d
     if (definition.is_trip) apply_late_fix(step);
     return;
   }
+  if (definition.is_trip && definition.reads_tags && apply_before_trip(step)) return;
   // Only a way that belongs to earlier tags may undo what their change has done to a trip.
   const bool precedes_change =
       definition.reads_tags &&
@@ -161,16 +162,14 @@ void WatchStep::retire_trips(DefinitionStep& step) {
   }
 }
 
-// A pending condition does not name its alert, so each alert that could be its successor is tested.
 void WatchStep::resume_pending(DefinitionStep& step) {
-  WallMillis since = 0;
-  for (const PendingCondition& each : watch_.alerts.pending) {
-    if (is_retired(each.definition)) since = std::max(since, each.since);
-  }
-  if (since == 0) return;
-  for (const CompiledDefinition& alert : context_.set.alerts()) {
-    if (!alert.is_silence_alert() && is_concerned(alert) && watch_.last_change_at(alert.id) == 0)
-      resume_alert(step, std::max(since, step.select(alert)));
+  // By index, because resume_alert() appends to the list.
+  for (std::size_t left = watch_.alerts.pending.size(); left != 0; --left) {
+    const PendingCondition& each = watch_.alerts.pending[left - 1];
+    if (!is_retired(each.definition)) continue;
+    const auto* const next = find_successor(context_.set.alerts(), each.alert, context_.device);
+    if (next != nullptr && !next->is_silence_alert())
+      resume_alert(step, std::max(each.since, step.select(*next)));
   }
 }
 

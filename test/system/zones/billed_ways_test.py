@@ -1,7 +1,9 @@
 """Each metre is billed once and to its renter, and each event is reported once, whatever a tracker
 leaves out or sends late."""
 
+import itertools
 import json
+import random
 import time
 
 import pytest
@@ -33,8 +35,8 @@ def without(samples, *fields):
 class Car:
     """Drives north or south, with a sample every ten seconds from yesterday on."""
 
-    def __init__(self, node, client):
-        self.node, self.client = node, client
+    def __init__(self, node, client, name="car"):
+        self.node, self.client, self.name = node, client, name
         self.now, self.north, self.driven = int(time.time()) - 86_400, 0, 0
 
     def go(self, count, step=150, **more):
@@ -55,24 +57,24 @@ class Car:
 
     def send(self, samples):
         for each in samples:
-            self.publish("vehicles/car/telemetry", each)
+            self.publish(f"vehicles/{self.name}/telemetry", each)
 
     def upload(self, samples):
         """A request to end a trip runs the late samples at once."""
         self.send(samples)
-        assert self.node.api("POST", "/v1/devices/car/trips/none/end")[0] == 404
+        assert self.node.api("POST", f"/v1/devices/{self.name}/trips/none/end")[0] == 404
 
     def define(self, path, body):
         assert self.node.api("PUT", f"/v1/{path}", body)[0] < 300
 
     def tag(self, **tags):
-        assert self.node.api("PATCH", "/v1/devices/car/tags", {"tags": tags})[0] == 200
+        assert self.node.api("PATCH", f"/v1/devices/{self.name}/tags", {"tags": tags})[0] == 200
 
     def listed(self, kind, field):
-        return [each.get(field) for each in self.node.get(f"/v1/devices/car/{kind}")[kind]]
+        return [each.get(field) for each in self.node.get(f"/v1/devices/{self.name}/{kind}")[kind]]
 
     def has_left_out(self):
-        return "left_out" in self.node.get("/v1/devices/car/trips")
+        return "left_out" in self.node.get(f"/v1/devices/{self.name}/trips")
 
     def expect_trips(self, *metres):
         self.send(without(self.park(2), "odo"))
@@ -225,6 +227,140 @@ def test_an_older_sample_does_not_undo_a_change_of_tags(car):
     assert car.listed("events", "event") == ["raised", "cleared"]
 
 
+@pytest.mark.parametrize("trip", [DRIVE, BY_ODOMETER], ids=["fixes", "odometer"])
+def test_a_buffer_repeats_no_way_of_the_next_trip(car, trip):
+    car.define("trips/drive", trip)
+    car.send(car.park(3))
+    late = car.go(20) + car.park(35)
+    car.upload(without(car.park(1, **NO_FIX), "odo") + car.go(10) + car.park(35) + late)
+    car.expect_trips(4500)
+    assert car.has_left_out()
+
+
+def test_a_late_round_trip_counts_after_the_next_trip(car):
+    car.send(car.park(3))
+    late = car.go(10) + car.go(10, -150) + car.park(35)
+    car.upload(car.park(1) + car.go(10) + car.park(35) + late)
+    car.expect_trips(1500, 3000)
+    assert not car.has_left_out()
+
+
+@pytest.mark.parametrize("ahead", [0, 1])
+def test_single_positions_that_follow_their_trip_are_left_out(car, ahead):
+    car.define("trips/drive", {"begin": "speed > 5"})
+    car.send(car.park(3))
+    samples = car.go(5) + car.park(1)
+    car.send(without(samples + car.go(ahead), "lat", "lon", "odo") + without(samples, "speed"))
+    assert car.node.get("/v1/devices/car/trips")["left_out"]["samples"] == len(samples)
+
+
+def test_the_way_after_the_last_reading_counts_once(car):
+    car.define("trips/drive", BY_ODOMETER)
+    car.send(car.park(3) + car.go(20) + without(car.go(5) + car.park(35), "odo") + car.go(10))
+    car.expect_trips(3750, 1500)
+
+
+@pytest.mark.parametrize("trip", [DRIVE, BY_ODOMETER], ids=["fixes", "odometer"])
+def test_a_dead_zone_up_to_a_car_park_is_left_out_until_its_buffer_comes(car, trip):
+    car.define("trips/drive", trip)
+    car.send(car.park(3) + car.go(10))
+    late = car.go(120)
+    car.send(car.park(1))
+    left_out = car.node.get("/v1/devices/car/trips")["left_out"]
+    assert (left_out["from"], left_out["to"]) == ((late[0]["ts"] - 10) * 1000, car.now * 1000)
+    car.upload(late)
+    car.expect_trips(1500, 18_000)
+    assert not car.has_left_out()
+
+
+def test_a_sample_from_just_before_a_handover_is_the_last_renters(car):
+    car.tag(rental="A")
+    car.now = int(time.time()) - 21
+    car.send(car.park(1))
+    car.tag(rental="B")
+    car.send(car.go(1))
+    assert [each["tags"] for each in car.node.get("/v1/open-trips")["trips"]] == [{"rental": "A"}]
+
+
+@pytest.mark.parametrize(("earlier", "metres"), [("none", []), ("A", [0, 750])])
+def test_old_samples_do_not_split_a_trip_that_a_tag_has_begun(car, earlier, metres):
+    car.define("trips/drive", {"begin": "tag('rental') != 'none'", "tags": "rental"})
+    car.tag(rental=earlier)
+    car.now = int(time.time()) - 120
+    car.send(car.park(3))
+    car.tag(rental="none")
+    car.tag(rental="B")
+    car.send(car.go(5) + without(car.go(1), "ts"))
+    assert car.listed("trips", "distance_m") == metres
+    (trip,) = car.node.get("/v1/open-trips")["trips"]
+    assert (trip["distance_m"], trip["tags"]) == (150, {"rental": "B"})
+
+
+def test_a_late_stop_keeps_a_lower_top_speed_after_it(car):
+    car.send(car.park(3) + car.go(3, 400))
+    late = car.park(35) + car.go(3)
+    car.upload(car.go(1) + car.go(1, 300) + car.go(1) + late)
+    car.expect_trips(1200, 1050)
+    assert car.listed("trips", "top_speed") == [144, 108]
+
+
+@pytest.mark.parametrize("trip", [DRIVE, BY_ODOMETER], ids=["fixes", "odometer"])
+def test_a_split_trip_goes_on_from_the_late_stop(car, trip):
+    car.define("trips/drive", trip)
+    car.send(car.park(3) + car.go(3))
+    late = car.go(10) + car.park(35)
+    car.upload(without(car.park(1, **NO_FIX), "odo") + car.go(4) + late)
+    car.expect_trips(1950, 600)
+
+
+def drive_with_gaps(car, choices):
+    """Returns the samples of three legs. Some stretches come late, and some values never."""
+    samples, buffers = [], []
+    car.send(car.park(3))
+    for _ in range(3):
+        for _ in range(choices.randint(3, 15)):
+            samples += car.go(1, choices.choice((100, 150, 250, 400)))
+        samples += car.park(choices.choice((3, 9, 14)))
+    samples = [without([each], "odo")[0] if choices.random() < 0.3 else each for each in samples]
+    rest = samples + car.park(2)
+    while len(rest) > 3:
+        start = choices.randint(0, min(20, len(rest) - 3))
+        end = choices.randint(start + 1, min(start + 20, len(rest) - 2))
+        newest = rest[end]
+        if choices.random() < 0.3:
+            (newest,) = without([{**newest, **NO_FIX}], "odo")
+        car.send([*rest[:start], newest])
+        buffers.append(rest[start:end])
+        rest = rest[end + 1 :]
+        if choices.random() < 0.7:
+            car.upload(buffers.pop(choices.randrange(len(buffers))))
+    car.upload(rest + list(itertools.chain(*buffers)))
+    return samples
+
+
+@pytest.mark.parametrize("trip", [DRIVE, BY_ODOMETER], ids=["fixes", "odometer"])
+@pytest.mark.parametrize("seeds", [15, pytest.param(150, marks=pytest.mark.long)])
+def test_each_metre_of_a_seeded_drive_counts_once_or_is_left_out(car, trip, seeds):
+    car.define("trips/drive", {**trip, "for": "1m"})
+    wrong = []
+    for seed in range(seeds):
+        car = Car(car.node, car.client, f"car-{seed}")
+        samples = drive_with_gaps(car, random.Random(seed))
+        car.send(car.park(8))
+        answer = car.node.get(f"/v1/devices/{car.name}/trips")
+        trips = sorted(answer["trips"], key=lambda each: each["started_at"])
+        excess = sum(each["distance_m"] for each in trips) - car.driven
+        if excess > 5 or (excess < -5 and "left_out" not in answer):
+            wrong.append((seed, "metres", excess))
+        if any(a["ended_at"] > b["started_at"] for a, b in itertools.pairwise(trips)):
+            wrong.append((seed, "overlap"))
+        for each in [] if "left_out" in answer else trips:
+            own = [s for s in samples if each["started_at"] <= s["ts"] * 1000 <= each["ended_at"]]
+            if each["top_speed"] != max(s["speed"] for s in own):
+                wrong.append((seed, "top speed"))
+    assert not wrong
+
+
 def define_visits(car, **more):
     lots = [
         {
@@ -254,6 +390,27 @@ def test_late_samples_repeat_no_alert_with_a_duration(car, ahead):
     car.upload(car.go(ahead) + late)
     car.send(car.go(8) + car.park(1))
     assert car.listed("events", "event") == ["raised", "cleared"]
+
+
+@pytest.mark.parametrize("is_cleared", [False, True])
+def test_late_samples_repeat_no_alert_that_is_cleared_or_suspended(car, is_cleared):
+    car.define("alerts/fast", {"when": "speed > 50", "for": "1m"})
+    car.send(car.park(3))
+    late = car.go(10)
+    if is_cleared:
+        car.upload(car.go(8) + car.park(1) + late)
+    else:
+        car.upload(car.go(1) + car.go(1, speed=None) + late)
+        car.send(car.go(8) + car.park(1))
+    assert car.listed("events", "event") == ["raised", "cleared"]
+
+
+def test_an_edit_starts_no_other_alert(car):
+    car.define("alerts/door", {"when": "door", "for": "1h"})
+    car.send(car.park(1, door=True))
+    car.define("alerts/other", {"when": "door"})
+    car.define("alerts/door", {"when": "door"})
+    assert wait_until(lambda: car.listed("events", "alert"), what="the alert") == ["door"]
 
 
 def test_an_edit_keeps_a_visit(car):

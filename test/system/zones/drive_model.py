@@ -118,6 +118,7 @@ class Car:
         self.raised, self.due, self.held = {}, {}, {}
         self.trip, self.place, self.was_cut = None, None, False
         self.events, self.trips = [], []
+        self.lasted = []  # The alert, the start of its `for`, and the time of its raise.
 
     def conditions(self, zones):
         """Returns `when`, `clear` and `for` by alert."""
@@ -133,14 +134,16 @@ class Car:
     def raise_alert(self, alert, at):
         self.events.append((at, "raised", alert))
         self.raised[alert] = at
-        del self.due[alert]
+        self.lasted.append((alert, self.due.pop(alert) - LASTS_MS, at))
 
-    def joins(self, alert, at, due):
+    def joins(self, alert, at, gap_end):
         """A stretch that goes on after the gap raises its alert once."""
-        if self.due.get(alert) == due and self.held[alert]:
-            self.due[alert] = at
+        if any(name == alert and since <= gap_end <= to for name, since, to in self.lasted):
             return True
-        return self.raised.get(alert) == due
+        if self.due.get(alert, math.inf) > gap_end + LASTS_MS:
+            return False
+        self.due[alert], self.held[alert] = at, True
+        return True
 
     def end_trip(self, reason):
         trip, self.trip = self.trip, None
@@ -230,7 +233,7 @@ def late_pairs(events, raised, live, gap_end):
             at, kind, _ = changes[-1]
             if at >= gap_end or (kind == "raised") == (alert in raised):
                 changes.pop()
-            elif alert == "stays-at-site" and live.joins(alert, at, gap_end + LASTS_MS):
+            elif alert == "stays-at-site" and live.joins(alert, at, gap_end):
                 changes.pop()
             else:
                 changes.append((gap_end, "cleared" if kind == "raised" else "raised", alert))

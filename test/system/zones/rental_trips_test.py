@@ -97,7 +97,7 @@ def test_an_unseen_way_is_not_the_next_renters(fleet, is_seen_parked, metres):
     fleet.report(-600, 0, 0)
     fleet.rent("r2")
     if is_seen_parked:
-        fleet.report(0, 0, 0)
+        fleet.report(0, 0, 0, at=None)
     for km in 3, 4:  # Times of arrival, which say nothing about a speed.
         fleet.report(0, 60, km, at=None)
     assert fleet.change("POST", "devices/car/trips/drive/end")["distance_m"] == metres

@@ -37,7 +37,8 @@ Result<Json> collect_pages(ControlClient& broker, const PagedRequest& request) {
         left_out.is_object() && after.empty()) {
       print_error(
           "samples from " + time_cell(left_out, "from") + " to " + time_cell(left_out, "to") +
-          " that still wait, or came too late or twice, and have given no trips or events: " +
+          " that still wait, border a dead zone, or came too late or twice, and have given no "
+          "trips or events: " +
           member_cell(left_out, "samples"));
     }
     for (const Json& element : find_member(*answer, request.name)) list.push_back(element);
