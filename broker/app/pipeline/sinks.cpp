@@ -62,6 +62,20 @@ void commit_in_lanes(const Shards& shards, const SinkIdentity& sink, const std::
   }
 }
 
+// Returns the positions to store for the lanes that the sink has none in. Records that retention
+// deletes from there on count as lost. A single node waits for its first record, because a store
+// with rows cannot join a cluster.
+std::vector<SinkClaim> starting_positions(const std::vector<SinkLane>& lanes, bool is_replicated) {
+  const auto had_records = [](const SinkLane& lane) { return lane.end > 1; };
+  if (!is_replicated && std::ranges::none_of(lanes, had_records)) return {};
+  std::vector<SinkClaim> starts;
+  for (const SinkLane& lane : lanes) {
+    if (lane.next == 0)
+      starts.push_back({{lane.lane, lane.first, lane.rewind}, lane.writer.producer, lane.writer});
+  }
+  return starts;
+}
+
 // Returns true if `next` continues the unfinished files of the file sink `one`.
 bool continues_files(const SinkConfig& one, const SinkConfig& next) {
   return next.kind == SinkKind::file && next.name == one.name && next.from == one.from &&
@@ -113,6 +127,8 @@ std::vector<std::string> Sinks::apply(const std::vector<SinkConfig>& sinks) {
     }
     const std::lock_guard lock{running_mutex_};
     std::erase_if(running_, [&](const Running& other) { return other.link == each.link; });
+    // The stopped link stays, without a configuration, so that facts() still counts its loss.
+    if (each.link->facts().counters.lost != 0) running_.emplace_back().link = each.link;
   }
   for (const SinkConfig& one : sinks) {
     if (!find(one.name)) start_one(one);
@@ -125,7 +141,9 @@ std::vector<std::string> Sinks::apply(const std::vector<SinkConfig>& sinks) {
 
 std::vector<Sinks::Running> Sinks::running() const {
   const std::lock_guard lock{running_mutex_};
-  return running_;
+  std::vector<Running> configured = running_;
+  std::erase_if(configured, [](const Running& each) { return each.config.name.empty(); });
+  return configured;
 }
 
 std::shared_ptr<SinkLink> Sinks::find(std::string_view name) const {
@@ -229,6 +247,12 @@ std::vector<SinkFacts> Sinks::facts() const {
     sink.last_error = each.config.refusal;
     if (sink.state != SinkCore::State::paused) sink.state = SinkCore::State::stalled;
   }
+  const std::lock_guard lock{running_mutex_};
+  for (const Running& each : running_) {
+    if (!each.config.name.empty()) continue;
+    const auto successor = std::ranges::find(facts, each.link->identity().name, &SinkFacts::name);
+    if (successor != facts.end()) successor->counters.lost += each.link->facts().counters.lost;
+  }
   return facts;
 }
 
@@ -239,9 +263,16 @@ void Sinks::look_at_lanes(const SinkIdentity& sink,
   const auto all =
       std::make_shared<Gathered<SinkLane>>(shards_.size(), keeping(sink, std::move(then)));
   for (const auto& shard : shards_) {
-    shard->post([all, sink, waits = awaits_pauses_.load()](ShardCore& core) {
-      all->add(waits ? std::vector<SinkLane>{}
-                     : core.lanes().streams().sink_lanes(sink.stream, sink.name));
+    Shard* const edge = shard.get();
+    edge->post([this, edge, all, sink, waits = awaits_pauses_.load()](ShardCore& core) {
+      if (waits) return all->add({});
+      LaneStreams& streams = core.lanes().streams();
+      std::vector<SinkLane> lanes = streams.sink_lanes(sink.stream, sink.name);
+      const std::vector<SinkClaim> starts = starting_positions(lanes, node_.is_replicated);
+      if (starts.empty()) return all->add(std::move(lanes));
+      // The sink gets the lanes afterwards, so a starting position cannot replace a later one.
+      const std::uint64_t request = edge->expect_answer([all, lanes](bool) { all->add(lanes); });
+      if (!streams.put_claims(sink.stream, sink.name, starts, request)) edge->answer_now(request);
     });
   }
 }

@@ -57,7 +57,8 @@ void WriterFence::claim(const std::vector<SinkPlace>& marks) {
     const auto mark = std::ranges::find(marks, lane.lane, &SinkPlace::lane);
     const bool is_ahead = mark != marks.end() && mark->rewind == lane.rewind &&
                           mark->offset > lane.next && mark->offset <= lane.end;
-    claims.push_back({{lane.lane, is_ahead ? mark->offset : lane.next, lane.rewind},
+    const std::uint64_t stored = lane.next == 0 ? lane.first : lane.next;
+    claims.push_back({{lane.lane, is_ahead ? mark->offset : stored, lane.rewind},
                       lane.writer.producer,
                       writer_});
   }
