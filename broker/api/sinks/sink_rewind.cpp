@@ -48,9 +48,10 @@ struct RewindTotals {
     highest_id = std::max(highest_id, node.at("highest_id").get<RewindId>());
   }
 
-  void add_lane(const SinkLane& lane, const RewindPoint& point) {
+  void add_lane(const SinkLane& lane, const RewindPoint& point, WallMillis to) {
     oldest = std::min(oldest, point.oldest.value_or(oldest));
-    is_trimmed = is_trimmed || (point.offset == lane.first && lane.gaps.count(1, lane.first) != 0);
+    const bool has_older = point.offset != lane.first && point.oldest.value_or(to) < to;
+    is_trimmed = is_trimmed || (!has_older && lane.gaps.count(1, lane.first) != 0);
     highest_id = std::max(highest_id, lane.rewind);
   }
 };
@@ -95,7 +96,7 @@ awaitable<Result<std::uint64_t>> plan_lane_rewind(const RewindPass* pass, const 
   }
   totals->records += count->records();
   totals->is_exact = totals->is_exact && count->is_done();
-  totals->add_lane(*lane, *point);
+  totals->add_lane(*lane, *point, pass->to);
   co_return point->offset;
 }
 
@@ -150,14 +151,16 @@ awaitable<RewindTotals> run_rewind_pass(const RewindPass* pass, const Call* call
   co_return totals;
 }
 
-// The times of deleted records are unknown. Retention deletes the oldest records of all lanes
-// first, so an older record in any lane shows that the range is whole, unless it is overdue.
+// The times of deleted records are unknown, so only an older record of the same lane proves that
+// its range is complete. Returns true if a lane lacks that proof and the stream's limits can have
+// reached the range. Each node applies a size limit to its own lanes, at any age.
 bool is_cut_by_retention(const RewindPass& pass, const RewindTotals& totals) {
   const std::vector<NodeFacts::Stream> streams = pass.control->facts().streams;
   const auto stream = std::ranges::find(streams, pass.stream, &NodeFacts::Stream::name);
   const bool has_expired = stream != streams.end() && stream->retention_s != 0 &&
                            pass.to + stream->retention_s * 1000 < pass.control->wall();
-  return totals.is_trimmed && (has_expired || totals.oldest >= pass.to);
+  const bool has_size_limit = stream != streams.end() && stream->retention_bytes != 0;
+  return totals.is_trimmed && (has_expired || has_size_limit || totals.oldest >= pass.to);
 }
 
 Result<RewindPass> parse_rewind(const Call& call) {
@@ -216,6 +219,7 @@ Answer rewind_sink(Call call) {  // NOLINT(performance-unnecessary-value-param):
   Json answer{{"name", pass->sink},       {"to", pass->to},
               {"dry_run", *is_dry},       {"records", totals.records},
               {"exact", totals.is_exact}, {"truncated", is_cut_by_retention(*pass, totals)}};
+  answer["complete"] = !totals.is_trimmed;
   if (totals.oldest != UINT64_MAX) answer["oldest_at"] = totals.oldest;
   co_return reply(answer);
 }

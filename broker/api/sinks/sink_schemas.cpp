@@ -69,7 +69,8 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::sink_schemas
     dry_run!bool Whether the records were only counted
     records!int The number of records
     exact!bool False if the range is so large that `records` is an upper bound
-    truncated!bool Whether the stream no longer reaches back to that time
+    truncated!bool Whether the stream's limits may have cut the range
+    complete!bool Whether every lane is known to have all its records since that time
     oldest_at:int The time of the stream's oldest record)"},
   {"SinkSwitch", "A sink was paused or resumed", R"(
     name!str The sink

@@ -210,6 +210,40 @@ def test_a_rewind_counts_warns_and_never_skips(start_broker, join, tmp_path):
     assert broker.api("POST", "/v1/sinks/other/rewind?to=0")[0] == 404
 
 
+def test_an_older_record_of_another_lane_does_not_prove_a_rewind_complete(start_nodes, join,
+                                                                          destination) -> None:
+    limited = STREAM.replace("stream reports", "stream reports\nretention_bytes 300k")
+    broker = start_nodes(destination("http").sections("", limited), True)[0]
+    client = join(broker)
+    for number in range(30):
+        client.publish(f"report/quiet{number}", '{"n": 0}', 1)
+    to = time_after_records(broker)
+    assert rewind(broker, to, "--dry-run").get("complete", True)
+    for number in range(60):
+        client.publish("report/busy", json.dumps({"n": number, "pad": "x" * 10_000}), 1)
+    wait_until(lambda: len(broker.records("reports")) < 60, 30, "retention")
+    done = naru_sinks(broker, "rewind", "main", "--to", to, "--dry-run", "--json")
+    answer = json.loads(done.stdout)
+    assert answer["truncated"] and not answer["complete"]
+    assert "records may be missing" in done.stderr
+
+
+def test_a_sink_that_never_delivered_counts_its_loss_across_changes(scripted, start_broker,
+                                                                    join) -> None:
+    refused = []
+    broken = scripted(lambda request: refused.append(request) or Response(503))
+    working = scripted(lambda request: Response(204))
+    broker = start_broker("", sections("http", f"url {broken.url}"))
+    Devices(join, CARS[:1]).send(broker, 5)
+    wait_until(lambda: refused)
+    broker.api("DELETE", "/v1/streams/reports/records")
+    config = broker.config_file.read_text()
+    for path in ("first", "second"):
+        broker.config_file.write_text(config.replace(broken.url, f"{working.url}/{path}"))
+        assert broker.api("POST", "/v1/config/reload")[0] == 200
+        wait_until(lambda: sink(broker)["lost"] == 5, 10, "the loss")
+
+
 def test_a_webhook_gets_a_new_idempotency_key(scripted, start_broker, join):
     keys = []
     hook = scripted(

@@ -14,9 +14,15 @@ struct RewindOptions {
   bool is_dry = false;
 };
 
-void warn_of_truncation(const Json& answer) {
-  if (find_member(answer, "truncated") != true) return;
+void warn_of_truncation(const Json& answer, WallMillis to) {
+  if (find_member(answer, "truncated") != true && find_member(answer, "complete") != false) return;
   const Json& oldest = find_member(answer, "oldest_at");
+  if (oldest.is_number() && oldest.get<WallMillis>() < to) {
+    print_error(
+        "records may be missing: some lanes have deleted all their records from before "
+        "that time, and perhaps later ones");
+    return;
+  }
   print_error("the stream no longer reaches back to that time; " +
               (oldest.is_number()
                    ? "its oldest record is from " + format_time(oldest.get<WallMillis>())
@@ -42,7 +48,7 @@ Outcome run_sink_rewind(ControlClient& broker, bool json, const RewindOptions& o
           (count == "1" ? " record" : " records") + (*to == 0 ? "" : " since " + format_time(*to)) +
           (options.is_dry ? " would" : " will") + " be sent again\n");
   }
-  warn_of_truncation(*answer);
+  warn_of_truncation(*answer, *to);
   return ExitCode::done;
 }
 
