@@ -3,24 +3,48 @@
 
 #include "broker/rules/takes_topic.hpp"
 #include "broker/text/json/device_json.hpp"
+#include "broker/text/unknown_time.hpp"
 
 namespace naru::broker {
 namespace {
 
-// Returns false if the rule has no `where`.
-bool record_meets_where(const Rule& rule, const LookupTable* table,
-                        const storage::MessageView& message) {
-  if (!rule.where) return false;
+// NOLINTNEXTLINE(misc-no-recursion): expression_nodes_max bounds the depth.
+bool reads_missing_field(const Expression::Node& node, std::span<const JsonSpan> found) {
+  bool is_missing =
+      node.op == Expression::Op::field && found[node.place].kind == JsonSpan::Kind::missing;
+  for (const Expression::Node& each : node.operands)
+    is_missing = is_missing || reads_missing_field(each, found);
+  return is_missing;
+}
+
+// Returns nothing if the record does not show whether the message met the rule's `where`.
+std::optional<bool> record_meets_where(const Rule& rule, const LookupTable* table,
+                                       const storage::MessageView& message, bool may_lack_fields) {
+  if (!rule.where) return true;
   std::vector<JsonSpan> found(rule.fields.paths().size());
   Result<Bytes> repaired;
-  if (!scan_device_json(message.payload, rule.fields.paths(), found, repaired)) return false;
+  if (!scan_device_json(message.payload, rule.fields.paths(), found, repaired)) return std::nullopt;
+  if (may_lack_fields && reads_missing_field(rule.where->root(), found)) return std::nullopt;
   Texts texts;
   Scope scope{message, found, texts, table};
   scope.zone = &rule.input.zone;
   const bool is_repaired = repaired && !repaired->empty();
   if (table != nullptr)
     rule.join.find_row(scope, is_repaired ? BytesView{*repaired} : message.payload);
-  return rule.where->holds(scope, "where") && !scope.fault;
+  const bool is_met = rule.where->holds(scope, "where");
+  return scope.fault ? std::nullopt : std::optional{is_met};
+}
+
+// Returns a zone that converts a time only if all of `zones` agree on it.
+RecordZones::Zone common_zone(std::vector<RecordZones::Zone> zones) {
+  if (std::ranges::all_of(zones, std::logical_not{})) return nullptr;
+  if (zones.size() == 1) return zones.front();
+  return std::make_shared<const TimeZone>([zones = std::move(zones)](std::int64_t local,
+                                                                     std::int64_t near) {
+    const auto convert = [&](const auto& zone) { return zone ? (*zone)(local, near) : local; };
+    const std::int64_t time = convert(zones.front());
+    return std::ranges::count(zones, time, convert) == std::ssize(zones) ? time : unknown_utc_time;
+  });
 }
 
 }  // namespace
@@ -35,27 +59,29 @@ RecordZones::RecordZones(const RuleSnapshot& rules, BytesView stream) : rules_(r
   }
   const auto is_utc = [](const Candidate& each) { return !each.rule->input.zone; };
   if (std::ranges::all_of(state_rules_, is_utc)) state_rules_.clear();
-  if (std::ranges::all_of(writers_, is_utc)) writers_.clear();
+  if (state_rules_.empty() && std::ranges::all_of(writers_, is_utc)) writers_.clear();
 }
 
 RecordZones::Zone RecordZones::zone_of(const Rule& rule) const {
   return rule.input.zone ? Zone{rules_, &rule.input.zone} : nullptr;
 }
 
-// A `where` that fails does not exclude its rule, because `select` may have removed its fields.
+// If no `where` can hold, all rules of the topic remain, because `select` can also change a field.
 RecordZones::Zone RecordZones::choose(std::span<const Candidate> candidates,
                                       const storage::MessageView& message) const {
-  Zone by_topic;
-  bool is_utc = false;
+  const bool may_lack_fields = std::ranges::any_of(writers_, [&](const Candidate& each) {
+    const Rule& writer = *each.rule;
+    return (!writer.select.empty() || writer.elements) && takes_topic(writer, message.topic);
+  });
+  std::vector<Zone> possible, unmet;
   for (const auto& [rule, table] : candidates) {
     if (!takes_topic(*rule, message.topic)) continue;
     Zone zone = zone_of(*rule);
-    const bool is_met = record_meets_where(*rule, table.get(), message);
-    if (zone && (is_met || !rule->where)) return zone;
-    is_utc = is_utc || is_met;
-    if (!by_topic) by_topic = std::move(zone);
+    const auto is_met = record_meets_where(*rule, table.get(), message, may_lack_fields);
+    if (zone && is_met.value_or(false)) return zone;
+    (is_met.value_or(true) ? possible : unmet).push_back(std::move(zone));
   }
-  return is_utc ? nullptr : by_topic;
+  return common_zone(std::move(possible.empty() ? unmet : possible));
 }
 
 RecordZones::Zone RecordZones::find_for_state(const storage::MessageView& message) const {

@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <span>
 
+#include "broker/text/unknown_time.hpp"
 #include "storage/base/options.hpp"
 
 namespace naru::broker {
@@ -174,7 +175,8 @@ std::optional<std::int64_t> parse_time_text(BytesView text) { return parse_time_
 
 std::optional<std::int64_t> parse_time_text(BytesView text, const LocalTime& local) {
   const auto from_local = [&](std::int64_t time) {
-    return local.zone != nullptr && *local.zone ? (*local.zone)(time, local.near) : time;
+    if (local.zone != nullptr && *local.zone) time = (*local.zone)(time, local.near);
+    return time == unknown_utc_time ? std::nullopt : std::optional{time};
   };
   text = trim(text);
   // Without this, a Unix time such as 1701011201 would be read as a date and an hour.

@@ -9,6 +9,7 @@
 #include "broker/mqtt/https_client_id.hpp"
 #include "broker/rules/measurement_times.hpp"
 #include "broker/rules/takes_topic.hpp"
+#include "broker/text/unknown_time.hpp"
 
 namespace naru::broker {
 namespace {
@@ -145,11 +146,13 @@ ErasureMatch ErasureMatcher::match_times(BytesView stream, const storage::Stream
   const bool is_dated_by_rule = std::ranges::any_of(rules, [&](const Rule& rule) {
     return rule.stream == state_stream && reads_topic(rule, message.topic);
   });
-  if (is_dated_by_rule && !(is_as_sent && samples.empty())) return ErasureMatch::none;
+  const auto arrival = static_cast<std::int64_t>(message.stamp.received_at);
+  const RecordZones::Zone zone = reader.zones().find(record);
+  const bool knows_zone = !zone || (*zone)(arrival, arrival) != unknown_utc_time;
+  if (is_dated_by_rule && knows_zone && !(is_as_sent && samples.empty())) return ErasureMatch::none;
   storage::MessageView plain;
   if (!storage::decode_message(*record.message, plain)) return ErasureMatch::doubtful;
-  const auto arrival = static_cast<std::int64_t>(message.stamp.received_at);
-  return match_report_times(scope_, plain.payload, {reader.zones().find(record).get(), arrival});
+  return match_report_times(scope_, plain.payload, {zone.get(), arrival});
 }
 
 ErasureMatch ErasureMatcher::match_record(BytesView stream, const storage::StreamRow& row,

@@ -29,6 +29,8 @@ ErasureMatch match_json_value(const storage::ErasureScope& scope, const JsonSpan
                               bool dates_sample, const LocalTime& local) {
   if (value.kind != JsonSpan::Kind::array && value.kind != JsonSpan::Kind::object) {
     const WallMillis time = stated_date(value, local);
+    // The value is a local time, and its zone is unknown.
+    if (time == 0 && stated_date(value) != 0) return ErasureMatch::doubtful;
     if (time == 0 || !scope.contains(time)) return ErasureMatch::none;
     return dates_sample ? ErasureMatch::covered : ErasureMatch::doubtful;
   }

@@ -140,7 +140,8 @@ TimedSample SampleReader::read_part(const Writer* writer, const storage::Message
     Texts texts;
     Scope scope{part, found, texts, table.get()};
     // The `where` may have left this message to a rule with another zone.
-    scope.zone = rule.where ? zones_.find_for_state(part).get() : &rule.input.zone;
+    const RecordZones::Zone chosen = rule.where ? zones_.find_for_state(part) : nullptr;
+    scope.zone = rule.where ? chosen.get() : &rule.input.zone;
     Bytes position = "{}";
     report.add_position(scope, position);
     std::ranges::move(leaves_of_object(position), std::back_inserter(sample.values));
@@ -181,8 +182,8 @@ std::vector<TimedSample> SampleReader::read(const storage::StreamRow& row) const
   }
   std::erase_if(samples, [](const TimedSample& each) { return each.values.empty(); });
   const WallMillis by_gateway = mqtt::gateway_time(message.properties, message.stamp.received_at);
-  const LocalTime local{zones_.find(row).get(),
-                        static_cast<std::int64_t>(message.stamp.received_at)};
+  const RecordZones::Zone zone = zones_.find(row);
+  const LocalTime local{zone.get(), static_cast<std::int64_t>(message.stamp.received_at)};
   for (TimedSample& each : samples) {
     sort_by_path(each.values);
     if ((each.at == 0 || each.at == by_gateway) && mode_ == Mode::history)

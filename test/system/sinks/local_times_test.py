@@ -6,7 +6,7 @@ import json
 import pytest
 
 from kafka_checks import await_drained
-from sink_destinations import STREAM, sections
+from sink_destinations import STREAM, dead_letters, sections
 
 NOON = 1_768_478_400_000  # 2026-01-15T12:00Z
 STATE = "\nrule {}\nfrom report/+\nto $state\nkey ${{topic[1]}}\ntime ts\ntime_zone {}\n"
@@ -17,6 +17,7 @@ RULES = {
     "stream": STREAM + "time_zone +09:00\n",
     "where": STREAM + TWO_ZONES,
     "select": STREAM + "select ts, n, region\n" + TWO_ZONES,
+    "same_zone": STREAM + "select ts, n\n" + TWO_ZONES.replace("-05:00", "+09:00"),
 }
 SPELLINGS = ["2026-01-15 21:00:00", "20260115210001", "2026-01-15T12:00:02Z", NOON + 3000,
              str(NOON // 1000 + 4)]
@@ -37,6 +38,18 @@ def test_points_have_the_times_of_the_history(rules: str, destination, start_bro
     history = broker.get("/v1/devices/a/history?stream=reports&signals=n")["signals"]["n"]
     assert [at for at, _ in history] == TIMES
     assert [point["time"] // 10**6 for point in database.points()] == TIMES
+
+
+@pytest.mark.parametrize("west", ["= 'west'", "!= 'east'"])
+def test_a_time_is_unreadable_if_select_hides_its_zone(west: str, destination, start_broker,
+                                                       join) -> None:
+    database = destination("influxdb")
+    rules = STREAM + "select ts, n\n" + TWO_ZONES.replace("= 'west'", west)
+    broker = start_broker("", database.sections("fields n\ntime ${ts}", rules))
+    report(join(broker))
+    await_drained(broker)
+    assert [point["time"] // 10**6 for point in database.points()] == TIMES[2:]
+    assert [letter["payload"]["n"] for letter in dead_letters(broker, 2)] == [0, 1]
 
 
 def test_a_timestamp_column_has_the_zone(destination, start_broker, join) -> None:
