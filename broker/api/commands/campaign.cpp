@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/command_request.hpp"
+#include "broker/api/commands/campaign_progress.hpp"
 #include "broker/api/devices/tag_input.hpp"
 #include "broker/fleet/device/device_pattern.hpp"
 #include "broker/fleet/device/state_condition.hpp"
@@ -135,15 +136,13 @@ Result<CampaignRequest> parse_campaign(BytesView body) {
 }
 
 void Campaign::use_counts(std::vector<std::uint64_t> counted) {
+  if (ended_at != 0 && sum_of_counts(counted) < sum_of_counts(counts)) return;
   // A command cannot leave these states.
   for (const CommandState state : {CommandState::succeeded, CommandState::failed,
                                    CommandState::cancelled, CommandState::superseded}) {
     const auto place = static_cast<std::size_t>(state);
     counted[place] = std::max(counted[place], counts[place]);
   }
-  // The other commands that were sent are gone with their devices, whose erasure cancels them.
-  const std::uint64_t found = std::accumulate(counted.begin(), counted.end(), std::uint64_t{0});
-  counted[static_cast<std::size_t>(CommandState::cancelled)] += sent - std::min(sent, found);
   counts = std::move(counted);
 }
 
@@ -188,12 +187,19 @@ Json campaign_json(const Campaign& campaign, WallMillis now) {
     json["abort"] = {{"failed_percent", plan.abort_percent},
                      {"min_results", plan.abort_min_results}};
   }
-  const std::uint64_t counted =
-      std::accumulate(campaign.counts.begin(), campaign.counts.end(), std::uint64_t{0});
+  std::vector<std::uint64_t> counts = campaign.counts;
+  if (const std::uint64_t unknown = count_unknown_results(campaign)) {
+    counts[static_cast<std::size_t>(CommandState::cancelled)] +=
+        unknown;  // The totals must add up.
+    json["warnings"].push_back("the outcome of " + std::to_string(unknown) +
+                               " of the commands that count as cancelled is unknown, because of "
+                               "an erasure or command_retention");
+  }
+  const std::uint64_t counted = sum_of_counts(counts);
   Json& totals = json["totals"];
   totals["pending"] = campaign.devices - std::min(campaign.devices, counted);
   for (std::size_t state = 0; state < command_state_count; ++state) {
-    totals[Bytes{name(static_cast<CommandState>(state))}] = campaign.counts[state];
+    totals[Bytes{name(static_cast<CommandState>(state))}] = counts[state];
   }
   return json;
 }

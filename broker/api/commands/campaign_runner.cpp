@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "broker/api/call/control.hpp"
+#include "broker/api/commands/campaign_progress.hpp"
 #include "broker/net/http/no_throw.hpp"
 #include "broker/session/leader/record_set.hpp"
 #include "storage/base/log.hpp"
@@ -13,17 +14,11 @@ namespace {
 
 using Stage = Campaign::Stage;
 
-constexpr std::size_t batch_devices = 500;
 constexpr Duration idle_round = Seconds{1}, busy_round = Millis{100}, count_interval = Millis{250};
 constexpr Duration count_time_per_device{10};  // Keeps counting below a percent of a processor.
-constexpr int quiet_count_factor = 4;
+constexpr int quiet_count_factor = 4, ended_count_factor = 200;
 constexpr WallMillis preparation_time = 600'000;
 constexpr std::size_t ended_campaigns_max = 200, ended_devices_max = 2'000'000;
-
-// A batch may have been sent that the record does not show.
-std::uint64_t devices_to_withdraw(const Campaign& campaign) {
-  return std::min(campaign.devices, campaign.sent + batch_devices);
-}
 
 }  // namespace
 
@@ -58,8 +53,7 @@ awaitable<Duration> CampaignRunner::do_round() {
   }
   if (!stored) stored.emplace();
   std::erase_if(paces_, [&](const auto& pace) {
-    const auto found = std::ranges::find(stored->campaigns, pace.first, &Campaign::id);
-    return found == stored->campaigns.end() || found->ended_at != 0;
+    return std::ranges::count(stored->campaigns, pace.first, &Campaign::id) == 0;
   });
   Duration pause = idle_round;
   struct Ended {
@@ -89,9 +83,14 @@ awaitable<Duration> CampaignRunner::do_round() {
       is_over = ++ended.campaigns > ended_campaigns_max || ended.devices > ended_devices_max ||
                 control_.wall() > campaign.ended_at + stored->retention;
     }
-    if (!is_over) continue;
-    auto erasing = erase_campaign(&control_, std::move(campaign));
-    co_await std::move(erasing);
+    if (is_over) {
+      paces_.erase(campaign.id);
+      auto erasing = erase_campaign(&control_, std::move(campaign));
+      co_await std::move(erasing);
+    } else if (can_get_late_results(campaign)) {
+      auto counting = advance(std::move(campaign));
+      co_await std::move(counting);
+    }
   }
   co_return pause;
 }
@@ -103,6 +102,7 @@ awaitable<Duration> CampaignRunner::advance(Campaign campaign) {
   }
   const Instant instant = SystemClock{}.now();
   Pace* const pace = &paces_.try_emplace(campaign.id, Pace{1, instant, instant}).first->second;
+  const bool was_open = campaign.ended_at == 0;
   auto counting = count(&campaign, pace);
   const bool is_counted = co_await std::move(counting);
   bool has_moved = false;
@@ -113,7 +113,7 @@ awaitable<Duration> CampaignRunner::advance(Campaign campaign) {
   if ((!is_counted && !has_moved) || is_stopped_) co_return busy_round;
   auto writing = write_campaign(&control_, &campaign);
   const bool is_written = co_await std::move(writing);
-  if (is_written && campaign.ended_at != 0) {
+  if (is_written && was_open && campaign.ended_at != 0) {
     log(Severity::notice, "campaign_ended",
         {{"campaign", campaign.id}, {"aborted", campaign.stage == Stage::aborted}});
   }
@@ -129,12 +129,15 @@ awaitable<bool> CampaignRunner::count(Campaign* campaign, Pace* pace) {
   const bool is_complete = counts.gaps.lanes.none();
   if (is_complete) campaign->use_counts(std::move(counts.by_state));
   const bool is_changed = before != campaign->counts;
-  const bool has_work = campaign->is_stopped()
-                            ? campaign->withdrawn < devices_to_withdraw(*campaign)
-                            : campaign->sent < campaign->devices;
+  const bool has_work =
+      campaign->is_stopped() ? !is_withdrawn(*campaign) : campaign->sent < campaign->devices;
   const Duration interval =
       std::max(count_interval,
                count_time_per_device * static_cast<std::int64_t>(is_complete ? counts.scanned : 0));
+  if (campaign->ended_at != 0) {
+    pace->count_at = SystemClock{}.now() + interval * ended_count_factor;
+    co_return is_changed;
+  }
   pace->count_at =
       SystemClock{}.now() + (is_changed || has_work ? interval : interval * quiet_count_factor);
   if (!is_complete) co_return false;
@@ -150,7 +153,7 @@ awaitable<bool> CampaignRunner::count(Campaign* campaign, Pace* pace) {
 }
 
 awaitable<bool> CampaignRunner::send(Campaign* campaign, Pace* pace) {
-  std::size_t allowed = batch_devices;
+  std::size_t allowed = campaign_batch_devices;
   if (const auto rate = static_cast<double>(campaign->plan.rate); rate != 0) {
     const Instant now = SystemClock{}.now();
     const std::chrono::duration<double> elapsed = now - std::exchange(pace->credited_at, now);
@@ -161,14 +164,17 @@ awaitable<bool> CampaignRunner::send(Campaign* campaign, Pace* pace) {
   auto applying = apply(CommandBatch::Action::send, campaign, campaign->sent, allowed);
   const std::size_t sent = co_await std::move(applying);
   campaign->sent += sent;
+  // After a failover, the counts can have this batch already.
+  campaign->counts[static_cast<std::size_t>(CommandState::queued)] +=
+      std::min<std::uint64_t>(sent, count_unknown_results(*campaign));
   if (campaign->plan.rate != 0) pace->credit -= static_cast<double>(sent);
   co_return sent != 0;
 }
 
 awaitable<bool> CampaignRunner::withdraw(Campaign* campaign) {
-  if (campaign->withdrawn >= devices_to_withdraw(*campaign)) co_return false;
+  if (is_withdrawn(*campaign)) co_return false;
   auto applying =
-      apply(CommandBatch::Action::withdraw, campaign, campaign->withdrawn, batch_devices);
+      apply(CommandBatch::Action::withdraw, campaign, campaign->withdrawn, campaign_batch_devices);
   const std::size_t withdrawn = co_await std::move(applying);
   campaign->withdrawn += withdrawn;
   co_return withdrawn != 0;

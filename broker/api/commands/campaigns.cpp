@@ -10,6 +10,7 @@
 #include "broker/api/call/control.hpp"
 #include "broker/api/call/memory_check.hpp"
 #include "broker/api/call/request_caller.hpp"
+#include "broker/api/commands/campaign_progress.hpp"
 #include "broker/api/commands/campaign_runner.hpp"
 #include "broker/api/commands/command_routes.hpp"
 #include "broker/api/commands/queued_reason.hpp"
@@ -36,10 +37,10 @@ HttpResponse no_such_campaign(const Bytes& id) {
   return refuse(404, "there is no campaign '" + id.substr(0, 80) + "'");
 }
 
-// The stored totals lag behind by up to a few seconds.
+// The stored totals lag behind by a few seconds, or by minutes once the campaign has ended.
 Answer answer_with_totals(Control* control, Campaign campaign) {
   CommandCounts counts;
-  if (campaign.ended_at == 0) {
+  if (campaign.ended_at == 0 || can_get_late_results(campaign)) {
     auto counting = count_commands(control, campaign.command_id());
     counts = co_await std::move(counting);
     if (counts.gaps.lanes.none()) campaign.use_counts(std::move(counts.by_state));
@@ -49,13 +50,16 @@ Answer answer_with_totals(Control* control, Campaign campaign) {
   co_return reply(body);
 }
 
-// Returns the members of the answer that name what the request names and no device has.
+// Returns the members of the answer that point to likely mistakes in the request.
 awaitable<Json> find_slips(Control* control, const CampaignRequest* request) {
   Json slips = Json::object();
   auto checking = find_unknown_devices(control, request->devices);
   const std::optional<std::vector<Bytes>> unknown = co_await std::move(checking);
   if (!unknown || !unknown->empty()) slips["unknown_devices"] = unknown ? Json(*unknown) : Json{};
   const CampaignPlan& plan = request->plan;
+  constexpr WallMillis start_tolerance = 60'000;
+  if (plan.start_at != 0 && plan.start_at + start_tolerance < control->wall())
+    slips["warnings"].push_back("start_at is in the past, so the campaign starts at once");
   const Bytes pattern = plan.pattern.empty() ? Bytes{"*"} : plan.pattern;
   auto checking_where = warn_of_unknown_names(control, "where", plan.where, pattern);
   const std::vector<Bytes> of_where = co_await std::move(checking_where);
@@ -239,6 +243,8 @@ Answer post_campaign(Call call) {
   campaign->sender = sender;
   auto checking = find_slips(call.control, &*request);
   Json slips = co_await std::move(checking);
+  if (sender.ends_at != 0 && request->plan.start_at >= sender.ends_at)
+    slips["warnings"].push_back("the token ends before start_at, which cancels the campaign");
   auto selecting = devices_of_request(&call, &*request);
   std::optional<std::vector<Bytes>> devices = co_await std::move(selecting);
   if (!devices) co_return lane_unreachable();
@@ -288,6 +294,7 @@ Answer get_campaign(Call call) {
 
 // DELETE /v1/campaigns/ID
 Answer cancel_campaign(Call call) {
+  bool is_cancelled = false;
   // The runner's own writes can come between the read and the write.
   for (const Patience patience{call.request, campaign_wait_seconds}; !patience.over();) {
     auto reading = read_campaign(call.control, call.request.path[2]);
@@ -295,19 +302,26 @@ Answer cancel_campaign(Call call) {
     if (!campaign) co_return not_committed();
     if (campaign->version == 0) co_return no_such_campaign(campaign->id);
     const Json json = campaign_json(*campaign, call.control->wall());
-    if (campaign->stage == Campaign::Stage::cancelled) co_return reply(json);
+    is_cancelled = campaign->stage == Campaign::Stage::cancelled;
+    if (is_cancelled) {
+      if (is_withdrawn(*campaign)) co_return reply(json);
+      auto pausing = Patience::pause();
+      co_await std::move(pausing);
+      continue;
+    }
     if (!campaign->can_be_cancelled()) {
       co_return refuse(409,
                        "the campaign cannot be cancelled, it is " + json.at("state").get<Bytes>());
     }
     campaign->stage = Campaign::Stage::cancelled;
     auto writing = write_campaign(call.control, &*campaign);
-    const bool is_written = co_await std::move(writing);
-    if (!is_written) continue;
+    is_cancelled = co_await std::move(writing);
     call.campaigns->wake();
-    co_return reply(campaign_json(*campaign, call.control->wall()));
   }
-  co_return not_committed();
+  if (!is_cancelled) co_return not_committed();
+  co_return refuse(503,
+                   "the campaign is cancelled, but some of its commands are not withdrawn yet and "
+                   "can reach their devices; see naru status, and repeat the request");
 }
 
 // GET /v1/campaigns/ID/results?state=&limit=&after=

@@ -101,7 +101,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
     token_id:str The id of the sender's token
     totals!{int} The number of devices in each CampaignResultState
     unknown_devices:[str]? Listed ids that match no known device
-    warnings:[str] The fields and tags in `where` or in the guard that no device has
+    warnings:[str] Likely mistakes in the request, such as unknown names, and totals that are not exact
     preview:[str] In a dry run: up to 10 of the devices
     selection:str In a dry run: identifies the selected devices
     +Gaps)"},
