@@ -9,6 +9,7 @@
 #include <boost/asio/use_awaitable.hpp>
 #include <nlohmann/json.hpp>
 
+#include "broker/api/streams/stream_routes.hpp"
 #include "broker/app/node/cluster_backup.hpp"
 #include "broker/app/store/backup.hpp"
 #include "storage/base/log.hpp"
@@ -133,6 +134,14 @@ awaitable<std::vector<HostGrant>> NodeControl::sink_hosts() {
 }
 
 awaitable<bool> NodeControl::use_definitions(std::shared_ptr<const storage::Definitions> records) {
+  // Publishes wait for the first definitions. A rule may have been enabled while this node was
+  // down.
+  const auto catalog = alerts();
+  if (catalog && !catalog->is_confirmed &&
+      !std::ranges::all_of(rules_.switches(), &storage::RuleSwitch::enabled)) {
+    auto following = follow_rules(this);
+    co_await std::move(following);
+  }
   auto rows = std::make_shared<storage::Batch>();
   auto applying =
       run_on(node_.threads.reader.get(), [this, rows, records, version = format().version] {
