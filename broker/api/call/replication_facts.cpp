@@ -143,6 +143,9 @@ std::vector<std::string> replication_problems(const ReplicationStatus& status) {
         lanes_text(status.stuck.size()) +
         " have lost their replicas for good; naru cluster restart-lanes shows what is gone");
   }
+  if (status.are_roles_known && status.may_lead.empty())
+    problems.emplace_back(
+        "all nodes with data are drained, so none accepts clients; run naru drain --undo on one");
   if (tally.degraded != 0) {
     problems.push_back(lanes_text(tally.degraded) + " lack a replica or are being copied; " +
                        std::to_string(tally.complete) + " are complete");
