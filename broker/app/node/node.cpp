@@ -13,6 +13,7 @@
 #include "broker/api/metrics/sys_topics.hpp"
 #include "broker/app/cluster/cluster_file.hpp"
 #include "broker/app/node/restored_retained.hpp"
+#include "broker/app/node/snapshot_holds.hpp"
 #include "broker/app/store/stream_keeper.hpp"
 #include "broker/config/builtin_streams.hpp"
 #include "broker/fleet/alert/alert_set.hpp"
@@ -268,8 +269,12 @@ Result<Recovered> Node::recover_lanes() {
         {{"effect", "stream offsets and sequences continue at higher numbers"}});
     skip_rolled_back_offsets(target, clock_.wall(), store_.first_rows);
   }
-  const auto taken = take_store(config_, store_, variation_.file_system);
+  Result<void> taken;
+  if (has_only_copy)
+    taken = hold_commands_if_asked(config_.persistence_location, target, store_, clock_.wall());
+  if (taken) taken = take_store(config_, store_, variation_.file_system);
   if (!taken) return taken.error();
+  remove_hold_request(config_.persistence_location);
   // The lanes of an interrupted move are not loaded.
   if (moving.given) store_.horizon.hold(moving.given->lanes);
   if (moving.taken) store_.horizon.hold(moving.taken->lanes);

@@ -3,9 +3,9 @@
 
 #include <utility>
 
-#include "broker/session/command/campaign_row.hpp"
 #include "broker/session/leader/command_holds.hpp"
 #include "broker/session/leader/record_set.hpp"
+#include "broker/session/leader/rollback_holds.hpp"
 #include "storage/kv/commit_batch.hpp"
 #include "storage/tables/lane_reader.hpp"
 #include "storage/tables/meta.hpp"
@@ -161,15 +161,9 @@ Result<std::uint64_t> RestoredStore::hold_campaigns() {
     auto* const row = body ? std::get_if<storage::ConsumerPut>(&*body) : nullptr;
     if (row == nullptr) return true;
     const auto stored = storage::parse_record_row(row->stream, row->consumer, row->cursor);
-    if (!stored || !stored->name.starts_with(Bytes{campaign_kind} + '/')) return true;
-    CampaignRow campaign;
-    if (!storage::decode_row(stored->value, campaign)) return false;
-    if (campaign.stage != CampaignRow::Stage::running || campaign.sent == campaign.devices)
-      return true;
-    campaign.stage = CampaignRow::Stage::held;
-    write(
-        {{lane, 0, 0},
-         storage::record_row_body({stored->name, stored->version, storage::encode_row(campaign)})});
+    auto held = stored ? hold_campaign(*stored) : std::nullopt;
+    if (!held) return true;
+    write({{lane, 0, 0}, std::move(*held)});
     ++count;
     return true;
   });

@@ -4,6 +4,7 @@
 
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/leader/lane_parts.hpp"
+#include "broker/session/leader/rollback_holds.hpp"
 #include "broker/session/peer/far_hops.hpp"
 
 namespace naru::broker {
@@ -261,6 +262,14 @@ void LaneHandover::begin(LaneState& lane, LiveSink& live, bool sent) {
 
 void LaneHandover::skip_lost_offsets(LaneState& lane, WallMillis lost_at) {
   UnitDraft unit{context_.units};
+  // A lane without a time of loss is empty.
+  for (Body& hold : lost_at != 0 ? hold_after_rollback(lane, lost_at) : std::vector<Body>{}) {
+    if (const auto name = device_row_name(hold)) {
+      parts_.rows.put(lane, *name, std::get<DevicePut>(hold).value, unit);
+    } else {
+      unit.add(lane, std::move(hold));
+    }
+  }
   for (ConsumerPut& gaps : lane.skip_lost_offsets(std::max(context_.wall, lost_at)))
     unit.add(lane, std::move(gaps));
   unit.submit(true);

@@ -7,6 +7,7 @@ import signal
 import pytest
 
 from cluster_actions import await_format, groups_on, lane_of, names_on, naru, number_of, restore
+from command_devices import send_command
 from narud_cluster import Cluster, UnreplicatedCluster, free_ports
 from narud_server import DEFAULT_SECTIONS, let_pass, wait_until
 from raw_mqtt import (
@@ -545,11 +546,14 @@ def test_the_last_node_goes_on_only_by_force(nodes, join):
 
 def test_a_cursor_skips_nothing_after_a_forced_removal(nodes, join):
     survivor, *lost = await_format(nodes)
+    [car] = names_on(survivor, "parked")
+    send_command(survivor, car, "undone")
     topic, numbers = TELEMETRY.format("car"), [number_of(node) for node in lost]
     publish(join(survivor, V5), topic, range(3))
     survivor.terminate()
     await_leaders(lost)
     publish(join(lost[0], V5), topic, range(3, 10))  # Only the lost nodes get these.
+    naru(lost[0], "cmd", "cancel", car, "undone")
     page = lost[0].get("/v1/streams/telemetry/records?from=earliest")
     assert len(page["records"]) == 10
     for node in lost:
@@ -568,6 +572,31 @@ def test_a_cursor_skips_nothing_after_a_forced_removal(nodes, join):
     publish(join(survivor, V5), topic, [12])
     *_, before, after = survivor.records("telemetry")
     assert after["offset"] == before["offset"] + 1  # One loss makes one gap.
+    assert [each["id"] for each in survivor.get("/v1/held-commands")["commands"]] == ["undone"]
+
+
+def test_a_cluster_of_drained_nodes_is_not_green(nodes):
+    for node in nodes:
+        assert node.api("POST", "/v1/drain")[0] == 202
+    wait_until(lambda: "drain --undo" in str(nodes[0].status()["problems"]), 30, "the problem")
+
+
+def test_a_returning_node_knows_that_a_rule_was_enabled(nodes, join):
+    returning, *others = await_format(nodes)
+    naru(returning, "rule", "disable", "telemetry")
+    returning.terminate()
+    await_leaders(others)
+    naru(others[0], "rule", "enable", "telemetry")
+    returning.start()
+
+    def report():
+        with contextlib.suppress(Closed, AssertionError):  # It rejects clients without a majority.
+            publish(join(returning, V5), TELEMETRY.format("car"), [1])
+            return True
+
+    wait_until(report, 60, "a PUBACK")
+    await_leaders(nodes)
+    assert others[0].records("telemetry")
 
 
 @pytest.mark.long

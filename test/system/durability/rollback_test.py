@@ -7,6 +7,7 @@ import shutil
 import pytest
 
 from cluster_actions import await_problem, naru, restore
+from command_devices import UNLOCK, send_command, take_commands
 from narud_server import DEFAULT_SECTIONS, wait_until
 from raw_mqtt import V5, keep
 
@@ -198,3 +199,16 @@ def test_a_torn_tail_is_kept_aside_and_the_node_starts(own_broker, join):
     assert 47 <= queued < 50
     sleeper = join(own_broker, V5, "sleeper", **keep(V5))
     assert [int(sleeper.take().payload) for _ in range(queued)] == list(range(queued))
+
+
+def test_a_snapshot_holds_its_commands_and_campaigns(own_broker, join):
+    take_commands(join(own_broker, V5, "car", **keep(V5))).disconnect()
+    send_command(own_broker, "car", "old")
+    later = {"command": UNLOCK, "devices": ["car"], "start_at": 10**13}
+    assert own_broker.api("POST", "/v1/campaigns", later)[0] == 201
+    own_broker.kill9()
+    for name in "rolled_back", "hold_commands":
+        (own_broker.data / name).touch()
+    send_command(own_broker.start(), "car", "new")
+    assert join(own_broker, V5, "car", **keep(V5)).take().topic.endswith("/new")
+    assert own_broker.restart().get("/v1/held-commands")["count"] == 2
