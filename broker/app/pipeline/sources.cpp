@@ -50,7 +50,7 @@ Route route_of(const SourceRun& run) {
 Bytes body_of(const SourceRecord& record, WallMillis now, Bytes& fault) {
   auto json = parse_json(record.payload);
   if (!json || !json->is_object()) return record.payload;  // That is refused with a reason.
-  if (!json->contains("id")) (*json)["id"] = record.id;
+  if (auto& id = (*json)["id"]; id.is_null()) id = record.id;
   if (json->contains("expires_s")) {
     if (const auto seconds = as_whole_number(json->at("expires_s")))
       (*json)["expires_s"] = *seconds;
