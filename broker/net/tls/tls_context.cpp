@@ -141,6 +141,10 @@ void TlsContext::load_identity(const TlsSettings& settings, std::vector<TlsFault
         fault_of("keyfile", settings.keyfile,
                  mismatch ? "the key does not match certfile " + settings.certfile
                           : "it must be a readable PEM file with the key, without a passphrase"));
+  } else if (faults.empty() && SSL_CTX_check_private_key(context_) != 1) {
+    // Loading compares the key only with a certificate of the same algorithm.
+    faults.push_back(fault_of("keyfile", settings.keyfile,
+                              "the key does not match certfile " + settings.certfile));
   }
 }
 

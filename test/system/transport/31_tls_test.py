@@ -301,6 +301,7 @@ def test_a_will_follows_a_tls_connection_that_ends(start_broker, fleet):
     ("certfile", "KEY", "PEM"),
     ("keyfile", "/nowhere/a.key", "No such file"),
     ("keyfile", "OTHER", "key does not match certfile"),
+    ("keyfile", "ED25519", "key does not match certfile"),
     ("cafile", "/nowhere/ca.crt", "CA certificates"),
     ("cafile", "KEY", "CA certificates"),
     ("crlfile", "CERT", "revocation lists"),
@@ -309,6 +310,10 @@ def test_a_will_follows_a_tls_connection_that_ends(start_broker, fleet):
 ])
 def test_a_wrong_file_names_its_line(fleet, tmp_path, key, value, hint):
     names = {"KEY": fleet.broker[1], "OTHER": fleet.car[1], "CERT": fleet.broker[0]}
+    if value == "ED25519":
+        names[value] = tmp_path / "other.key"
+        subprocess.run(["openssl", "genpkey", "-algorithm", value, "-out", names[value]],
+                       check=True)
     lines = {"certfile": fleet.broker[0], "keyfile": fleet.broker[1],
              "cafile": fleet.authority.crt, "require_certificate": "true"}
     lines[key] = names.get(value, value)
