@@ -110,7 +110,7 @@ StateUpdate link_values(const ChirpstackTopic& topic, const EventFields& fields)
     link.raw("data", fields.scalar(data, R"("")"));
     link.raw("dr", fields.scalar(data_rate, "0"));
     link.raw("rssi", fields.scalar(rssi));
-    link.raw("snr", fields.scalar(snr));
+    link.raw("snr", fields.scalar(snr, fields.scalar(rssi).empty() ? "" : "0"));
   } else if (topic.event == "status") {
     const bool has_level = !fields.is_true(battery_unavailable) && !fields.is_true(external_power);
     link.raw("margin", fields.scalar(margin, "0"));
