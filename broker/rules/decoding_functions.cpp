@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cmath>
 
 #include "broker/text/hex.hpp"
 #include "broker/text/take_until.hpp"
@@ -12,8 +13,11 @@ namespace naru::broker {
 
 namespace {
 
-bool is_integer_within(const Value& value, std::int64_t min, std::int64_t max) {
-  return value.kind == Value::Kind::integer && value.integer >= min && value.integer <= max;
+std::optional<std::int64_t> integer_within(const Value& value, std::int64_t min, std::int64_t max) {
+  const Value whole = integer_if_whole(value);
+  const bool fits =
+      whole.kind == Value::Kind::integer && whole.integer >= min && whole.integer <= max;
+  return fits ? std::optional{whole.integer} : std::nullopt;
 }
 
 Value unsigned_value(Scope& scope, std::uint64_t number) {
@@ -28,6 +32,13 @@ bool check_separator(Scope& scope, BytesView separator) {
 }
 
 }  // namespace
+
+Value integer_if_whole(const Value& value) {
+  constexpr double exact_end = 0x1p53;  // From here on, a double may have lost its low bits.
+  const bool is_whole = value.kind == Value::Kind::real && std::abs(value.real) < exact_end &&
+                        std::trunc(value.real) == value.real && !needs_digits(value);
+  return is_whole ? Value::of(static_cast<std::int64_t>(value.real)) : value;
+}
 
 Value split_text(Scope& scope, std::span<const Value> arguments) {
   const BytesView text = arguments[0].text, separator = arguments[1].text;
@@ -45,10 +56,9 @@ Value split_text(Scope& scope, std::span<const Value> arguments) {
 Value topic_from(Scope& scope, std::span<const Value> arguments) {
   const BytesView separator = arguments.size() > 1 ? arguments[1].text : "/";
   BytesView topic = scope.message.topic;
-  if (!check_separator(scope, separator) ||
-      !is_integer_within(arguments[0], 0, std::ranges::count(topic, '/')))
-    return {};
-  for (std::int64_t level = 0; level < arguments[0].integer; ++level) take_until(topic, '/');
+  const auto first = integer_within(arguments[0], 0, std::ranges::count(topic, '/'));
+  if (!check_separator(scope, separator) || !first) return {};
+  for (std::int64_t level = 0; level < *first; ++level) take_until(topic, '/');
   Bytes& rest = scope.texts.make();
   for (const char& c : topic) rest += c == '/' ? separator : BytesView{&c, 1};
   return Value::of(BytesView{rest});
@@ -57,10 +67,14 @@ Value topic_from(Scope& scope, std::span<const Value> arguments) {
 Value unwrap_member(Scope& scope, std::span<const Value> arguments) {
   const Value& value = arguments[0];
   if (value.kind != Value::Kind::json || !value.text.starts_with('{')) return value;
-  JsonWalk walk{value.text};
-  JsonWalk::Entry first, second;
-  if (!walk.next(first)) return {};
-  return walk.next(second) ? value : value_of(first.value, scope.texts);
+  Value only;
+  JsonWalk::Entry member;
+  for (JsonWalk walk{value.text}; walk.next(member);) {
+    if (member.value.kind == JsonSpan::Kind::null) continue;
+    if (!only.is_null()) return value;
+    only = value_of(member.value, scope.texts);
+  }
+  return only;
 }
 
 Value base64_to_hex(Scope& scope, std::span<const Value> arguments) {
@@ -69,31 +83,34 @@ Value base64_to_hex(Scope& scope, std::span<const Value> arguments) {
 }
 
 Value take_bits(Scope& scope, std::span<const Value> arguments) {
-  const Value count = arguments.size() > 2 ? arguments[2] : Value::of(std::int64_t{1});
-  if (!is_integer_within(arguments[1], 0, 63) || !is_integer_within(count, 1, 64)) {
+  const auto position = integer_within(arguments[1], 0, 63);
+  const auto count = arguments.size() > 2 ? integer_within(arguments[2], 1, 64) : 1;
+  if (!position || !count) {
     scope.fail("bits() takes a position from 0 to 63, and a count from 1 to 64");
     return {};
   }
-  auto number = static_cast<std::uint64_t>(arguments[0].integer);
-  if (arguments[0].kind != Value::Kind::integer) {
+  const Value whole = integer_if_whole(arguments[0]);
+  auto number = static_cast<std::uint64_t>(whole.integer);
+  if (whole.kind != Value::Kind::integer) {
     const BytesView digits = arguments[0].text;
     if (!is_integer(arguments[0]) ||
         std::from_chars(digits.data(), digits.data() + digits.size(), number).ec != std::errc{})
       return {};
   }
-  return unsigned_value(scope, number >> arguments[1].integer & UINT64_MAX >> (64 - count.integer));
+  return unsigned_value(scope, number >> *position & UINT64_MAX >> (64 - *count));
 }
 
 Value read_integer(Scope& scope, std::span<const Value> arguments, IntegerLayout layout) {
-  if (!is_integer_within(arguments[2], 1, 8)) {
+  const auto size = integer_within(arguments[2], 1, 8);
+  if (!size) {
     scope.fail("an integer has 1 to 8 bytes");
     return {};
   }
   const BytesView hex = arguments[0].text;
-  const std::int64_t size = arguments[2].integer;
-  if (!is_integer_within(arguments[1], 0, std::ssize(hex) / 2 - size)) return {};
-  std::optional<Bytes> bytes = decode_hex(hex.substr(
-      2 * static_cast<std::size_t>(arguments[1].integer), 2 * static_cast<std::size_t>(size)));
+  const auto offset = integer_within(arguments[1], 0, std::ssize(hex) / 2 - *size);
+  if (!offset) return {};
+  std::optional<Bytes> bytes = decode_hex(
+      hex.substr(2 * static_cast<std::size_t>(*offset), 2 * static_cast<std::size_t>(*size)));
   if (!bytes) return {};
   if (!layout.is_big_endian) std::ranges::reverse(*bytes);
   const bool is_negative = layout.is_signed && (bytes->front() & 0x80) != 0;

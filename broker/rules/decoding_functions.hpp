@@ -12,6 +12,9 @@
 
 namespace naru::broker {
 
+// Returns 5 for 5.0, which is how some encoders write every number. Other values are unchanged.
+Value integer_if_whole(const Value& value);
+
 Value split_text(Scope& scope, std::span<const Value> arguments);
 Value topic_from(Scope& scope, std::span<const Value> arguments);
 Value unwrap_member(Scope& scope, std::span<const Value> arguments);

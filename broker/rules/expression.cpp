@@ -5,6 +5,7 @@
 #include <boost/container/small_vector.hpp>
 
 #include "broker/mqtt/https_client_id.hpp"
+#include "broker/rules/decoding_functions.hpp"
 #include "broker/rules/functions.hpp"
 
 namespace naru::broker {
@@ -267,7 +268,7 @@ class Evaluation {
   }
 
   Value element(const Node& node) {
-    const Value array = value(node.operands[0]), index = number(node.operands[1]);
+    const Value array = value(node.operands[0]), index = integer_if_whole(number(node.operands[1]));
     if (index.kind != Kind::integer) return {};
     std::int64_t place = index.integer;
     if (node.operands[0].op == Op::topic) {

@@ -250,7 +250,7 @@ constexpr FunctionRow rows[] = {
   {"number", "number(VALUE)", "a string converted to a number; null if it is not a number", "a", as_number},
   {"split", "split(TEXT, SEPARATOR)", "the parts of TEXT, as an array", "tt", split_text, Feature::rule_options},
   {"topic_from", "topic_from(LEVEL[, SEPARATOR])", "the topic from that level on, with SEPARATOR in place of each /", "n[t]", topic_from, Feature::rule_options},
-  {"unwrap", "unwrap(VALUE)", "the value of an object's only member, as in a Protobuf oneof; any other value unchanged", "a", unwrap_member, Feature::rule_options},
+  {"unwrap", "unwrap(VALUE)", "an object's only non-null value, as in a Protobuf oneof; any other value unchanged", "a", unwrap_member, Feature::rule_options},
   {"base64_hex", "base64_hex(TEXT)", "bytes in base64 converted to hexadecimal", "t", base64_to_hex, Feature::rule_options},
   {"uint_be", "uint_be(HEX, OFFSET, SIZE)", "the unsigned big-endian integer in SIZE bytes from byte OFFSET", "tnn", [](Scope& s, Arguments a) { return read_integer(s, a, {.is_signed = false, .is_big_endian = true}); }, Feature::rule_options},
   {"uint_le", "uint_le(HEX, OFFSET, SIZE)", "the unsigned little-endian integer in SIZE bytes from byte OFFSET", "tnn", [](Scope& s, Arguments a) { return read_integer(s, a, {.is_signed = false, .is_big_endian = false}); }, Feature::rule_options},
