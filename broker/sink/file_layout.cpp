@@ -8,7 +8,15 @@ namespace naru::broker {
 Result<void> check_partition_names(const FileLayout& layout) {
   const auto table = TableLayout::make(layout.columns, {});
   if (!table) return {};  // make_format() reports that.
+  if (layout.format == SinkFormat::Kind::ndjson && !layout.columns.empty()) return {};  // No files.
   TableLayout renamed = *table;
+  renamed.rename_hidden_columns({});
+  const auto [repeated, unique] = std::ranges::mismatch(table->columns(), renamed.columns());
+  if (repeated != table->columns().end()) {
+    return Error{Errc::invalid, "the column '" + repeated->name +
+                                    "' differs from another only in case, so files must name it '" +
+                                    unique->name + "': rename it with 'as NAME'"};
+  }
   renamed.rename_hidden_columns(layout.partition);
   const auto [hidden, written] = std::ranges::mismatch(table->columns(), renamed.columns());
   if (hidden == table->columns().end()) return {};

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <set>
 
 #include "broker/rules/unix_time.hpp"
 #include "broker/sink/record_json.hpp"
@@ -154,8 +155,15 @@ void TableLayout::rename_hidden_columns(BytesView partition) {
     return path.find('/' + ascii_lower(name) + '=') != Bytes::npos;
   };
   const auto lower_name = [](const TableColumn& column) { return ascii_lower(column.name); };
-  for (TableColumn& column : columns_) {
-    if (!is_hidden(column.name)) continue;
+  // Readers ignore case, so a built-in or an earlier column also hides a selected one.
+  std::set<Bytes> taken;
+  for (const TableColumn& column : std::span{columns_}.last(trailing_columns))
+    taken.insert(column.name);
+  for (std::size_t index = 0; index < columns_.size(); ++index) {
+    TableColumn& column = columns_[index];
+    const bool is_repeated =
+        index + trailing_columns < columns_.size() && !taken.insert(lower_name(column)).second;
+    if (!is_repeated && !is_hidden(column.name)) continue;
     do {
       column.name.push_back('_');
     } while (is_hidden(column.name) ||
