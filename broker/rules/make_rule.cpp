@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "broker/rules/expression_parser.hpp"
+#include "broker/rules/payload/state_schema.hpp"
 #include "broker/rules/rule.hpp"
 #include "broker/text/csv_table.hpp"
 
@@ -107,6 +108,7 @@ Result<Rule> make_rule(const RuleText& text, BytesView* at) {
   rule.pace = text.pace;
   if (text.pace != 0 && text.split.empty()) return fail("pace", "pace requires 'split NAME'");
   rule.input = text.input;
+  if (text.stream == state_stream) rule.input.schema = schema_for_state(text.input.schema);
   if (text.stream == state_stream && text.pace != 0)
     return fail("pace", "pace cannot be used with 'to $state'");
   if (text.split.empty() && (!text.each.where.empty() || !text.each.select.empty())) {

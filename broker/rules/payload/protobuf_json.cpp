@@ -169,8 +169,8 @@ void append_timestamp(Bytes& out, std::int64_t seconds, std::int32_t nanos) {
 // Converts one payload. A function that returns false has set error_.
 class ProtobufWalk {
  public:
-  ProtobufWalk(BytesView payload, std::size_t bytes_max)
-      : payload_(payload), bytes_max_(bytes_max) {
+  ProtobufWalk(BytesView payload, std::size_t bytes_max, ProtoTarget target)
+      : payload_(payload), bytes_max_(bytes_max), target_(target) {
     out_.reserve(std::min(4 * payload.size(), bytes_max));
   }
 
@@ -257,11 +257,13 @@ class ProtobufWalk {
     if (!read_message(type, parts, read)) return false;
     WireSpan values{read.data(), read.size()};
     if (values.empty() && depth == 1) return fail("it has none of the fields of that type");
-    if (values.empty() && unknown_fields_ != unknown_before) {
-      // The message may be of another type, so its absent fields are not known to be zero.
-      out_ += type.form == ProtoType::Form::object ? "{}" : "null";
-    } else if (type.form == ProtoType::Form::object || depth == 1) {
-      return write_object(type, values, depth);
+    const bool is_all_unknown = values.empty() && unknown_fields_ != unknown_before;
+    if (type.form == ProtoType::Form::object || depth == 1) {
+      return is_all_unknown && !is_type_confirmed_ ? write_unknown_object(type)
+                                                   : write_object(type, values, depth);
+    }
+    if (is_all_unknown) {
+      out_ += "null";
     } else if (type.form == ProtoType::Form::value) {
       const ProtoField& field = values.empty() ? type.fields.front() : *values.front().field;
       return write_field(field, take_values(values, field), depth);
@@ -273,8 +275,29 @@ class ProtobufWalk {
     return true;
   }
 
+  // The message may be of another type, so its absent fields are not known to be zero.
+  bool write_unknown_object(const ProtoType& type) {
+    out_ += '{';
+    if (target_ == ProtoTarget::state) {
+      for (const ProtoField* field : type.expected) out_.append(field->member).append("null,");
+    }
+    return end_list('}');
+  }
+
+  void clear_other_members(const FieldDescriptor& field) {
+    const auto* const oneof = field.real_containing_oneof();
+    for (int i = 0; oneof != nullptr && i < oneof->field_count(); ++i) {
+      if (oneof->field(i) == &field) continue;
+      append_json_text(out_, oneof->field(i)->name());
+      out_ += ":null,";
+    }
+  }
+
   // Takes no time for optional fields that are absent, however many the type has.
   bool write_object(const ProtoType& type, WireSpan values, std::size_t depth) {
+    const auto is_scalar = [](const WireValue& each) { return each.field->message == nullptr; };
+    const bool was_confirmed = is_type_confirmed_;
+    is_type_confirmed_ = was_confirmed || std::ranges::any_of(values, is_scalar);
     out_ += '{';
     std::span expected{type.expected};
     while (!values.empty() || !expected.empty()) {
@@ -285,9 +308,11 @@ class ProtobufWalk {
       const WireSpan own = take_values(values, field);
       if (own.empty() && field.descriptor->is_required())
         return fail("required field " + field.descriptor->full_name() + " is missing");
+      if (target_ == ProtoTarget::state) clear_other_members(*field.descriptor);
       out_ += field.member;
       if (!write_field(field, own, depth) || !end_element()) return false;
     }
+    is_type_confirmed_ = was_confirmed;
     return end_list('}');
   }
 
@@ -346,6 +371,10 @@ class ProtobufWalk {
 
   BytesView payload_;
   std::size_t bytes_max_;
+  ProtoTarget target_;
+  // Set inside a message that has a scalar field of its type. Unknown fields below that message
+  // come from a newer schema, not from another type.
+  bool is_type_confirmed_ = false;
   Bytes out_;
   Bytes error_;
   std::size_t unknown_fields_ = 0;
@@ -354,12 +383,12 @@ class ProtobufWalk {
 }  // namespace
 
 Result<ProtobufSchema::Decoded> protobuf_to_json(const ProtoType& type, BytesView payload,
-                                                 std::size_t bytes_max) {
+                                                 std::size_t bytes_max, ProtoTarget target) {
   // An empty payload also clears a retained message, which must not set every value to zero.
   if (payload.empty()) return Error{Errc::invalid, "it is empty"};
   if (payload.size() > bytes_max)
     return Error{Errc::invalid, "it has more than " + std::to_string(bytes_max) + " bytes"};
-  return ProtobufWalk{payload, bytes_max}.run(type);
+  return ProtobufWalk{payload, bytes_max, target}.run(type);
 }
 
 }  // namespace naru::broker

@@ -40,8 +40,10 @@ struct ProtoType {
   std::vector<const ProtoField*> expected;
 };
 
+enum class ProtoTarget : std::uint8_t { record, state };  // See schema_for_state().
+
 // An error is a clause about the payload, such as "it is empty".
 Result<ProtobufSchema::Decoded> protobuf_to_json(const ProtoType& type, BytesView payload,
-                                                 std::size_t bytes_max);
+                                                 std::size_t bytes_max, ProtoTarget target);
 
 }  // namespace naru::broker

@@ -7,6 +7,7 @@
 
 #include "broker/rules/payload/proto_files.hpp"
 #include "broker/rules/payload/protobuf_json.hpp"
+#include "broker/rules/payload/state_schema.hpp"
 #include "broker/text/repair_utf8.hpp"
 
 namespace naru::broker {
@@ -103,7 +104,11 @@ class LoadedSchema final : public ProtobufSchema {
   }
 
   Result<Decoded> decode(BytesView payload, std::size_t json_bytes_max) const override {
-    Result<Decoded> decoded = protobuf_to_json(types_.at(root_), payload, json_bytes_max);
+    return decode_for(ProtoTarget::record, payload, json_bytes_max);
+  }
+
+  Result<Decoded> decode_for(ProtoTarget target, BytesView payload, std::size_t bytes_max) const {
+    Result<Decoded> decoded = protobuf_to_json(types_.at(root_), payload, bytes_max, target);
     if (decoded) return decoded;
     return Error{Errc::invalid, "cannot decode the payload as Protobuf message " +
                                     root_->full_name() + ": " + decoded.error().text};
@@ -138,7 +143,27 @@ class LoadedSchema final : public ProtobufSchema {
   std::map<const Descriptor*, ProtoType> types_;  // All that a message of root_ can contain.
 };
 
+class StateProtobufSchema final : public ProtobufSchema {
+ public:
+  explicit StateProtobufSchema(std::shared_ptr<const LoadedSchema> loaded)
+      : loaded_(std::move(loaded)) {}
+
+  Result<Decoded> decode(BytesView payload, std::size_t json_bytes_max) const override {
+    return loaded_->decode_for(ProtoTarget::state, payload, json_bytes_max);
+  }
+
+ private:
+  std::shared_ptr<const LoadedSchema> loaded_;
+};
+
 }  // namespace
+
+std::shared_ptr<const ProtobufSchema> schema_for_state(
+    const std::shared_ptr<const ProtobufSchema>& schema) {
+  auto loaded = std::dynamic_pointer_cast<const LoadedSchema>(schema);
+  if (!loaded) return schema;
+  return std::make_shared<StateProtobufSchema>(std::move(loaded));
+}
 
 Result<std::shared_ptr<const ProtobufSchema>> load_protobuf_schema(BytesView content,
                                                                    BytesView message,

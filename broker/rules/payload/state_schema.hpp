@@ -1,0 +1,17 @@
+// broker/rules/payload/state_schema.hpp
+//
+// Decodes Protobuf for a device's state, where a field that is left out keeps its old value.
+//
+// No IO. Any thread.
+#pragma once
+
+#include "broker/rules/payload/protobuf_schema.hpp"
+
+namespace naru::broker {
+
+// Returns a schema that also writes null for each field whose old value a message invalidates, such
+// as the other members of a oneof. Returns null for null.
+std::shared_ptr<const ProtobufSchema> schema_for_state(
+    const std::shared_ptr<const ProtobufSchema>& schema);
+
+}  // namespace naru::broker

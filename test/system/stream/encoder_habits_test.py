@@ -1,0 +1,59 @@
+"""Values keep their meaning however an encoder spells or omits them."""
+
+import json
+
+import pytest
+
+from kafka_checks import await_drained
+from sink_destinations import STREAM, sections
+
+SCHEMA = """syntax = "proto3";
+message Door { bool locked = 1; }
+message Mode { oneof kind { bool parked = 1; uint32 kmh = 2; } }
+message Car { string vin = 1; Door door = 2; Mode mode = 3; }"""
+PARKED_THEN_DRIVING = ["1a020801", "1a021050"]
+
+
+@pytest.mark.parametrize("select, messages, state", [
+    ("mode", PARKED_THEN_DRIVING, {"mode": {"kmh": 80}}),
+    ("mode.parked, unwrap(mode) as value", PARKED_THEN_DRIVING, {"value": 80}),
+    # The door has a field 2 that the schema lacks.
+    ("door.locked", ["0a0141120408011007", "0a014112021008"], {"locked": False}),
+    ("vin, door.locked", ["120408011007", "12021008"], {"vin": ""}),
+])
+def test_protobuf_leaves_no_old_value(select, messages, state, start_broker, join,
+                                      tmp_path) -> None:
+    (tmp_path / "car.proto").write_text(SCHEMA)
+    broker = start_broker("", f"rule p\nfrom p\npayload protobuf\nproto_file {tmp_path}/car.proto\n"
+                              f"select {select}\nto $state\n")
+    car = join(broker, client_id="a")
+    for message in messages:
+        car.publish("p", bytes.fromhex(message), 1)
+    assert broker.get("/v1/devices/a/state")["reported"] == state
+
+
+@pytest.mark.parametrize("expression, number, result", [
+    ("bits(n + 4, n + 1, n) + uint_be('0010', n, n) + list[n]", 1.0, 25),
+    ("iso_time(n)", 20261122090100, "2026-11-22T09:01:00.000Z"),
+])
+def test_spellings_of_numbers(expression, number, result, start_broker, join) -> None:
+    broker = start_broker("", STREAM + f"select {expression} as v\n")
+    join(broker).publish("report/a", json.dumps({"n": number, "list": [7, 8]}), 1)
+    assert json.loads(broker.records("reports")[0]["payload"]) == {"v": result}
+
+
+def test_column_names_differ_in_more_than_case(start_broker, join, tmp_path) -> None:
+    lines = f"directory {tmp_path}/files\nformat csv\ncolumns Offset, Payload, v, V"
+    broker = start_broker("", sections("file", lines))
+    join(broker).publish("report/a", "{}", 1)
+    await_drained(broker)
+    [file] = (tmp_path / "files").rglob("*.csv*")
+    assert ",topic,Offset_,Payload_,v,V_,payload," in file.read_text()
+
+
+def test_chirpstack_omits_an_snr_of_zero(start_broker, join) -> None:
+    broker = start_broker("chirpstack true", "")
+    device = "70b3d57ed0000001"
+    topic = f"application/17c82e96-be03-4f38-aef3-f83d48582d97/device/{device}/event/up"
+    join(broker).publish(topic, '{"deduplicationId":"1","rxInfo":[{"rssi":-100}]}', 1)
+    assert broker.get(f"/v1/devices/{device}/state")["reported"]["lorawan"]["snr"] == 0
