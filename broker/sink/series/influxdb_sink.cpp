@@ -53,7 +53,7 @@ void append_line_value(Bytes& out, const JsonSpan& value) {
 // nanoseconds that tell apart the records of one millisecond.
 void append_line_time(Bytes& out, const SeriesPoint& point, const SinkRecord& record) {
   constexpr std::uint64_t nanos_per_milli = 1'000'000;
-  if (point.time) return append_decimal(out, *point.time * nanos_per_milli);
+  if (point.time_ns) return append_decimal(out, *point.time_ns);
   constexpr std::uint64_t sequence_stride = 6'007;  // A prime above parts_max.
   static_assert(sequence_stride > parts_max);
   const std::uint64_t nanos = crc32c(record.key) + record.sequence * sequence_stride + record.part;

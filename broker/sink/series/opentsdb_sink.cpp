@@ -28,7 +28,8 @@ void append_tsdb_name(Bytes& out, BytesView name) {
 // Returns all of a data point after its value. The points of a record share it.
 Bytes data_point_end(const SeriesPoint& point, const SinkRecord& record) {
   Bytes text = R"(,"timestamp":)";
-  append_decimal(text, point.time.value_or(record.message->view().stamp.received_at));
+  append_decimal(text, point.time_ns ? (*point.time_ns + 500'000) / 1'000'000
+                                     : record.message->view().stamp.received_at);
   text += R"(,"tags":{)";
   for (const auto& [name, value] : point.tags) {
     append_tsdb_name(text += '"', name);

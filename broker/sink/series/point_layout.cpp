@@ -2,9 +2,8 @@
 #include "broker/sink/series/point_layout.hpp"
 
 #include <algorithm>
-#include <cmath>
 
-#include "broker/rules/unix_time.hpp"
+#include "broker/sink/exact_time.hpp"
 #include "broker/text/json/device_json.hpp"
 #include "broker/text/percent.hpp"
 
@@ -31,14 +30,15 @@ bool flatten_fields(BytesView object, const Bytes& prefix, SeriesPoint& point) {
   return true;
 }
 
-std::optional<WallMillis> parse_point_time(const KeyTemplate::Made& made, const LocalTime& local) {
-  constexpr double millis_max = 9e12;  // InfluxDB's nanoseconds overflow in the year 2262.
+std::optional<std::uint64_t> parse_point_time(const KeyTemplate::Made& made,
+                                              const LocalTime& local) {
+  constexpr std::int64_t millis_max = 9'000'000'000'000;  // Nanoseconds overflow in 2262.
   Texts texts;
   const BytesView text = made.key;
-  const auto millis = unix_millis_of(
+  const auto time = exact_time_of(
       made.is_number ? value_of({JsonSpan::Kind::number, text}, texts) : Value::of(text), local);
-  if (!millis || *millis < 1 || *millis > millis_max) return std::nullopt;
-  return static_cast<WallMillis>(std::llround(*millis));
+  if (!time || time->millis < 1 || time->millis > millis_max) return std::nullopt;
+  return static_cast<std::uint64_t>(time->millis * 1'000'000 + time->nanos);
 }
 
 }  // namespace
@@ -124,8 +124,9 @@ Result<void> PointLayout::make(const SinkRecord& record, SeriesPoint& point) con
     }
   }
   if (const auto made = time_ ? fill(*time_) : KeyTemplate::Made{}; !made.key.empty()) {
-    point.time = parse_point_time(made, scope.local_time());
-    if (!point.time) return Error{Errc::invalid, "time is not a Unix or ISO 8601 time after 1970"};
+    point.time_ns = parse_point_time(made, scope.local_time());
+    if (!point.time_ns)
+      return Error{Errc::invalid, "time is not a Unix or ISO 8601 time after 1970"};
   }
   point.selected = selection_.make(scope);
   if (scope.fault) return Error{Errc::invalid, "fields: " + *scope.fault};

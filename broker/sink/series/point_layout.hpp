@@ -19,7 +19,7 @@ struct SeriesPoint {
   std::vector<std::pair<BytesView, Bytes>> tags;
   // Objects are flattened to names with dots, and nulls are left out. Values point into `selected`.
   std::vector<std::pair<Bytes, JsonSpan>> fields;
-  std::optional<WallMillis> time;  // Empty if the record has no time of its own.
+  std::optional<std::uint64_t> time_ns;  // Empty if the record has no time of its own.
   Bytes selected;
 };
 

@@ -366,3 +366,15 @@ def test_opentsdb_gets_a_wide_record_in_small_requests(scripted, start_broker, j
     await_drained(broker)
     assert [point["value"] for each in server.requests for point in each.json()] == list(range(200))
     assert 3900 < max(len(each.body) for each in server.requests) <= 4000
+
+
+def test_times_keep_their_nanoseconds(destination, start_broker, join) -> None:
+    database = destination("influxdb")
+    broker = start_broker("", database.sections("fields v\ntime ${at}"))
+    start = 1795338000 * 10**9
+    times = {0: "22.11.2026 09:00", 1: start + 1, 2: "20261122T100000,000000002+0100",
+             3000: start // 1000 + 3, 250_000: "2026-11-22T09:00:00.00025Z",
+             500_000: 1795338000.0005, 750_000: "1795338000000.75"}
+    publish_all(join(broker), [{"at": at, "v": 1} for at in times.values()])
+    await_drained(broker)
+    assert [point["time"] - start for point in database.points()] == list(times)
