@@ -59,15 +59,8 @@ BatchAttempt retry_later(const HttpReply& reply, Bytes error) {
 
 BatchAttempt judge_by_status(const HttpReply& reply, std::span<BatchItem> items) {
   if (reply.is_success()) return accept_all(items);
-  // These concern the address, the credentials, the headers or the load. No record is at fault.
-  // 409 means that an earlier request with this idempotency key is still running.
-  constexpr auto retried = std::to_array(
-      {401, 402, 403, 404, 405, 406, 407, 408, 409, 410, 414, 415, 421, 423, 425, 426, 429, 431});
-  const bool is_client_error = reply.status >= 400 && reply.status < 500;
-  if (is_client_error && std::ranges::count(retried, reply.status) == 0 &&
-      !is_tls_complaint(reply, items)) {
-    return {describe_reply(reply), true};
-  }
+  const bool blames_body = reply.status == 400 || reply.status == 413 || reply.status == 422;
+  if (blames_body && !is_tls_complaint(reply, items)) return {describe_reply(reply), true};
   return retry_later(reply, describe_reply(reply));
 }
 

@@ -239,3 +239,12 @@ def test_the_test_of_an_unknown_sink_or_a_file_sink(start_broker, tmp_path):
     assert run_naru(broker, "sinks", "test", "main").stdout.startswith("sink main: ok: directory")
     unknown = run_naru(broker, "sinks", "test", "other")
     assert unknown.returncode == 1 and "there is no sink 'other'" in unknown.stderr
+
+
+def test_an_unusual_status_does_not_blame_the_record(scripted, start_broker, join) -> None:
+    statuses = iter([424, 499])
+    server = scripted(lambda _: Response(next(statuses, 200)))
+    broker = start_broker("", sections("http", f"url {server.url}"))
+    join(broker).publish("report/a", "{}", 1)
+    await_drained(broker)
+    assert not list(statuses) and not broker.records("dead-letter")
