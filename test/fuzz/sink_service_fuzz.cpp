@@ -86,6 +86,13 @@ void try_rows(const SinkRecord& record, BytesView stored) {
     NARU_CHECK(line->find('\n') + 1 == line->size() && line->find('\0') == Bytes::npos);
   }
   BytesView rest = row;
+  PgTable own{"t", layout.columns()};
+  PgRows existing;
+  for (const TableColumn& column : layout.columns())
+    existing.rows.push_back({column.name, column.name == "a" ? "timestamptz_out" : "textout"});
+  NARU_CHECK(own.use_columns(existing).has_value());
+  Bytes converted;
+  (void)own.append_copy_data(converted, row);
   const auto insert = PgTable("t", layout.columns()).take_insert(rest);
   NARU_CHECK(!insert || (rest.empty() && insert->parameters.size() == layout.columns().size()));
   ParquetWriter writer{parse_table_head(take_until(stored, '\n')).value_or(layout.columns()),

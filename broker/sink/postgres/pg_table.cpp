@@ -5,6 +5,7 @@
 #include <array>
 #include <charconv>
 
+#include "broker/sink/exact_time.hpp"
 #include "broker/text/take_until.hpp"
 #include "broker/text/time_text.hpp"
 
@@ -42,10 +43,60 @@ std::optional<BytesView> sql_value_of(BytesView cell, ColumnType type, Bytes& sc
   return scratch;
 }
 
+PgInput pg_input_of(BytesView output) {
+  if (output == "timestamptz_out" || output == "timestamp_out") return PgInput::timestamp;
+  if (output == "int2out" || output == "int4out" || output == "int8out") return PgInput::integer;
+  return output == "date_out" ? PgInput::date : PgInput::other;
+}
+
+// Returns ISO 8601 with nanoseconds, which the server's TimeZone and DateStyle do not affect.
+std::optional<Bytes> exact_utc_text(BytesView text, const LocalTime& local) {
+  const auto time = exact_time_of(Value::of(text), local);
+  if (!time) return std::nullopt;
+  Bytes iso;
+  append_iso_time(iso, time->millis, 0);
+  if (iso.empty()) return std::nullopt;
+  return iso.insert(iso.size() - 1, std::to_string(1'000'000 + time->nanos), 1);
+}
+
+// Returns nothing if the text is not a valid time.
+std::optional<Bytes> text_for_input(PgInput input, BytesView text, BytesView in_utc) {
+  if (input == PgInput::integer) {
+    const std::size_t last = text.find_last_not_of('0');
+    return Bytes{last != BytesView::npos && text[last] == '.' ? text.substr(0, last) : text};
+  }
+  if (input == PgInput::timestamp) return exact_utc_text(in_utc.empty() ? text : in_utc, {});
+  // A date stays the day that is written, in any zone.
+  if (!parse_time_text(text)) return std::nullopt;
+  const bool is_day_first = text.find('.') <= 2;
+  return is_day_first ? exact_utc_text(text.substr(0, text.find_first_of(" ,Tt_")), {})
+                      : Bytes{text};
+}
+
 }  // namespace
 
+void append_pg_row(Bytes& out, const TableLayout& layout, SinkPlace place,
+                   const SinkRecord& record) {
+  const std::size_t begin = out.size();
+  layout.append_row(out, place, record);
+  if (!record.zone) return;
+  const LocalTime local{record.zone.get(),
+                        static_cast<std::int64_t>(record.message->view().stamp.received_at)};
+  BytesView row = BytesView{out}.substr(begin);
+  Bytes times, scratch;
+  for (std::size_t index = 0; index + TableLayout::trailing_columns < layout.columns().size();
+       ++index) {
+    const BytesView cell = take_until(row, '\t');
+    if (index < TableLayout::leading_columns) continue;
+    times += '\t';
+    const BytesView text = string_in_cell(cell, scratch);
+    if (parse_time_text(text)) times += exact_utc_text(text, local).value_or("unknown");
+  }
+  out.insert(out.size() - 1, times);
+}
+
 PgTable::PgTable(BytesView name, std::vector<TableColumn> columns)
-    : columns_(std::move(columns)), is_used_(columns_.size(), true) {
+    : columns_(std::move(columns)), is_used_(columns_.size(), true), inputs_(columns_.size()) {
   Bytes schema;
   if (name.find('.') != BytesView::npos) schema = quote_identifier(take_until(name, '.')) + '.';
   name_ = schema + quote_identifier(name);
@@ -64,12 +115,16 @@ Bytes PgTable::create_statement() const {
   return sql;
 }
 
-Result<void> PgTable::use_columns(const std::vector<Bytes>& existing) {
+Result<void> PgTable::use_columns(const PgRows& existing) {
   const std::size_t payload = columns_.size() - TableLayout::trailing_columns;
   // Without the option `columns`, the payload is all that a row has to keep.
   const std::size_t required_end = std::max(payload, TableLayout::leading_columns + 1);
   for (std::size_t index = 0; index < columns_.size(); ++index) {
-    is_used_[index] = std::ranges::count(existing, columns_[index].name) != 0;
+    const auto found = std::ranges::find_if(
+        existing.rows, [&](const auto& row) { return row.at(0) == columns_[index].name; });
+    is_used_[index] = found != existing.rows.end();
+    const bool is_text = is_used_[index] && columns_[index].type == ColumnType::string;
+    inputs_[index] = is_text ? pg_input_of(found->at(1)) : PgInput::other;
     if (is_used_[index] || index < TableLayout::leading_columns || index >= required_end) continue;
     return Error{Errc::refused,
                  "table " + name_ + " has no column " + quote_identifier(columns_[index].name)};
@@ -90,9 +145,16 @@ Bytes PgTable::copy_statement() const { return "COPY " + name_and_columns() + " 
 
 template <class Visit>
 Result<void> PgTable::visit_values(BytesView row, Bytes& scratch, Visit visit) const {
+  BytesView times = row;
+  for (std::size_t index = 0; index < columns_.size(); ++index) take_until(times, '\t');
   for (std::size_t index = 0; index < columns_.size(); ++index) {
     const BytesView cell = take_until(row, '\t');
-    if (is_used_[index]) {
+    const BytesView in_utc = index < TableLayout::leading_columns ? "" : take_until(times, '\t');
+    if (inputs_[index] != PgInput::other && !cell.empty()) {
+      const auto text = text_for_input(inputs_[index], string_in_cell(cell, scratch), in_utc);
+      if (!text) return Error{Errc::invalid, columns_[index].name + " is not a valid time"};
+      visit(BytesView{*text});
+    } else if (is_used_[index]) {
       visit(sql_value_of(cell, columns_[index].type, scratch));
     } else if (!cell.empty() && index + TableLayout::trailing_columns >= columns_.size()) {
       return Error{Errc::invalid, "the payload does not fit the columns, and the table has no " +

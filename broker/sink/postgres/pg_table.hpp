@@ -13,6 +13,14 @@
 
 namespace naru::broker {
 
+// The types of columns for which the server would misread or reject a device's text.
+enum class PgInput : std::uint8_t { other, timestamp, date, integer };
+
+// Appends a row of the layout, on any thread. The table's types are not known yet. So if the record
+// has a time zone, a cell for each selected column follows, with its text in UTC if that is a time.
+void append_pg_row(Bytes& out, const TableLayout& layout, SinkPlace place,
+                   const SinkRecord& record);
+
 class PgTable {
  public:
   // `name` is TABLE or SCHEMA.TABLE.
@@ -23,9 +31,10 @@ class PgTable {
   Bytes create_statement() const;
 
   // Selects the columns that the existing table has. It must have those of the option `columns`.
-  Result<void> use_columns(const std::vector<Bytes>& existing);
+  // Each row has a column's name and the output function of its type, which domains inherit.
+  Result<void> use_columns(const PgRows& existing);
   Bytes copy_statement() const;
-  // Converts rows of the TableLayout. Fails if a payload has no column to go to.
+  // Converts rows of append_pg_row(). Fails if a payload has no column, or a time is unreadable.
   Result<void> append_copy_data(Bytes& out, BytesView rows) const;
 
   // For a table with row-level security, which refuses COPY. Takes as many rows off the front as
@@ -44,7 +53,8 @@ class PgTable {
 
   Bytes name_, offsets_name_;
   const std::vector<TableColumn> columns_;
-  std::vector<bool> is_used_;  // For each of columns_.
+  std::vector<bool> is_used_;    // For each of columns_.
+  std::vector<PgInput> inputs_;  // For each of columns_.
 };
 
 }  // namespace naru::broker

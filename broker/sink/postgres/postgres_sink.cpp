@@ -57,7 +57,7 @@ class Postgres final : public SinkService {
   ServiceTraits traits() const override { return traits_; }
 
   Result<void> encode(SinkPlace place, const SinkRecord& record, Bytes& out) const override {
-    layout_.append_row(out, place, record);
+    append_pg_row(out, layout_, place, record);
     return {};
   }
 
@@ -132,10 +132,10 @@ class Postgres final : public SinkService {
   }
 
   // Creates the table if it is missing. Another node may do so at the same time.
-  Result<std::vector<Bytes>> columns_of(const Bytes& table, const Bytes& create) {
+  Result<PgRows> columns_of(const Bytes& table, const Bytes& create) {
     const Bytes query =
-        "SELECT attname FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0"
-        " AND NOT attisdropped";
+        "SELECT attname, typoutput FROM pg_attribute JOIN pg_type ON pg_type.oid = atttypid"
+        " WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped";
     Result<PgRows> found = connection_.run(query, {table});
     if (found && found->rows.empty()) {
       Result<void> created = transactions_.begin(connection_);
@@ -146,10 +146,7 @@ class Postgres final : public SinkService {
         return Error{Errc::refused, "cannot create " + table + ": " + created.error().text};
       }
     }
-    if (!found) return found.error();
-    std::vector<Bytes> names;
-    for (std::vector<Bytes>& row : found->rows) names.push_back(std::move(row.at(0)));
-    return names;
+    return found;
   }
 
   // Runs one transaction.

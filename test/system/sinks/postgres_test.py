@@ -158,3 +158,20 @@ def test_json_from_firmware_is_repaired_without_columns(destination, start_broke
     rows = database.rows('select * from reports order by "offset"')
     stored = [row["payload"] or row["payload_base64"] for row in rows]
     assert stored == [{"n": 1}, {"n": 2}, {"n": None}, "nan", "MQA="]
+
+
+def test_an_own_table_gets_times_in_the_rules_zone(destination, start_broker, join) -> None:
+    database = destination("postgres")
+    database.run("create table reports (n int, ts timestamptz, day date)")
+    rules = STREAM + "time_zone +01:00\n"
+    broker = start_broker("", database.sections("columns n, ts, day", rules))
+    car = join(broker)
+    times = ["2026-11-05 09:00", "05.11.2026 09:00", 1793865600, "2026-11-05 09:00:00.000250",
+             "05/11/2026 09:00"]
+    for n, time in enumerate(times):
+        car.publish("report/a", json.dumps({"n": float(n), "ts": time, "day": "05.11.2026"}), 1)
+    await_drained(broker)
+    rows = database.rows("select extract(epoch from ts) as at, day from reports order by n")
+    assert [row["at"] for row in rows] == [1793865600] * 3 + [1793865600.00025]
+    assert {row["day"] for row in rows} == {"2026-11-05"}
+    assert "ts is not a valid time" in str(dead_letters(broker, 1))
