@@ -1,6 +1,7 @@
 // broker/net/http/http_channel.cpp
 #include "broker/net/http/http_channel.hpp"
 
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
 
@@ -108,6 +109,18 @@ bool HttpChannel::has_hung_up() {
   char byte = 0;  // A peer that has sent another request still waits.
   const auto got = ::recv(socket_.native_handle(), &byte, 1, MSG_PEEK | MSG_DONTWAIT);
   return got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR);
+}
+
+bool HttpChannel::has_given_up() {
+  if (!has_hung_up()) return false;
+  pollfd probe{socket_.native_handle(), 0, 0};
+  if (::poll(&probe, 1, 0) > 0) return true;  // POLLHUP: a closed Unix socket, or a reset.
+  // TCP has one signal for a close and a shutdown, so the age of the request decides.
+  constexpr std::uint32_t fresh_ms = 1000;
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  return ::getsockopt(socket_.native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
+         info.tcpi_last_data_recv > fresh_ms;
 }
 
 bool HttpChannel::is_revoked_by(const TlsContext& reloaded) const {

@@ -39,6 +39,9 @@ class HttpChannel : public std::enable_shared_from_this<HttpChannel> {
   Bytes& input() { return input_; }
   // Returns true if the peer has closed its side and waits for no response.
   bool has_hung_up();
+  // Like has_hung_up(), but false for a peer that shuts down its sending side right after its
+  // request and still reads, as socat does.
+  bool has_given_up();
   bool is_revoked_by(const TlsContext& reloaded) const;
   // Returns OpenSSL's reason, or an empty string.
   std::string handshake_failure() const;

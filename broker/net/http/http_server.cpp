@@ -268,6 +268,9 @@ awaitable<bool> HttpServer::Acceptor::exchange(Ref self, ConnectionRef connectio
     is_last = response.has_value();
   }
   if (response && response->status == 0) co_return false;
+  // A command that has waited in the socket during a stall would start with a fresh expiry.
+  if (!response && request.method == "POST" && channel.has_given_up())
+    response = refuse(408, "the client closed the connection first, so nothing was done");
   connection->is_busy = true;
   if (!response) {
     channel.clear_deadline();
