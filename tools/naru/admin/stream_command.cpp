@@ -14,6 +14,7 @@
 #include "tools/naru/cli/confirmation.hpp"
 #include "tools/naru/cli/output.hpp"
 #include "tools/naru/cli/pages.hpp"
+#include "tools/naru/cli/range_end.hpp"
 #include "tools/naru/cli/time_argument.hpp"
 #include "tools/naru/manage/record_loss.hpp"
 
@@ -279,7 +280,8 @@ Outcome run_redrive(ControlClient& broker, bool json) {
 
 Outcome run_tail(const Invocation& invocation, TailOptions options) {
   if (!options.to.empty()) {
-    const auto to = time_parameter(options.to, SystemClock{}.wall());
+    const auto to =
+        time_parameter(resolve_range_end(options.from, options.to), SystemClock{}.wall());
     if (!to) return to.error();
     options.to = *to;
   }

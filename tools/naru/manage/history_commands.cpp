@@ -3,7 +3,6 @@
 // `naru devices history`, `track`, `events` and `trips`.
 #include <CLI/CLI.hpp>
 
-#include "broker/text/date_alone.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/options.hpp"
 #include "tools/naru/cli/api_command.hpp"
@@ -11,6 +10,7 @@
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/known_names.hpp"
 #include "tools/naru/cli/pages.hpp"
+#include "tools/naru/cli/range_end.hpp"
 #include "tools/naru/cli/time_argument.hpp"
 
 namespace naru::tools {
@@ -31,16 +31,13 @@ struct HistoryOptions {
 Result<std::string> history_path(const HistoryOptions& options, const char* route) {
   std::string path = "/v1/devices/" + percent_encode(options.device) + "/" + route + "?";
   const WallMillis now = SystemClock{}.wall();
-  const bool is_one_day = options.from == options.to && broker::is_date_alone(options.to);
-  for (const auto& [name, text] : {std::pair{"from=", options.from}, {"to=", options.to}}) {
+  const std::string to = resolve_range_end(options.from, options.to);
+  for (const auto& [name, text] : {std::pair{"from=", options.from}, {"to=", to}}) {
     if (text.empty()) continue;
-    const auto time =
-        time_parameter(is_one_day && name[0] == 't' ? text + "T23:59:59.999" : text, now);
+    const auto time = time_parameter(text, now);
     if (!time) return time.error();
     path.append(name).append(*time).append("&");
   }
-  if (!is_one_day && broker::is_date_alone(options.to))
-    print_error("--to: a date alone means 00:00 UTC, so that day is left out; add a time of day");
   if (options.points) path += "points=" + std::to_string(*options.points) + "&";
   if (!options.stream.empty()) path += "stream=" + percent_encode(options.stream) + "&";
   if (options.is_exhaustive) path += "exhaustive=true&";
@@ -49,6 +46,7 @@ Result<std::string> history_path(const HistoryOptions& options, const char* rout
 
 Outcome outcome_of_history(const Json& answer) {
   if (find_member(answer, "thinned") == Json(true)) print_error(thinned_notice);
+  print_warnings(answer);
   if (find_member(answer, "truncated") != Json(true)) return ExitCode::done;
   print_error("the result is incomplete; choose a shorter range of time, or fewer signals");
   return ExitCode::not_done;
