@@ -18,6 +18,7 @@
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/seconds_option.hpp"
 #include "tools/naru/cli/time_argument.hpp"
+#include "tools/naru/cli/unknown_outcome.hpp"
 #include "tools/naru/manage/campaign_command.hpp"
 #include "tools/naru/manage/sender_commands.hpp"
 
@@ -127,7 +128,8 @@ Result<Json> command_body(const SendOptions& options, Millis expires) {
     body["payload"] = std::move(*payload);
   }
   body["expires_s"] = std::max<std::int64_t>(std::chrono::ceil<Seconds>(expires).count(), 1);
-  if (!options.id.empty()) body["id"] = options.id;
+  // The id is chosen here, so that a request whose outcome is unknown can be repeated safely.
+  body["id"] = options.id.empty() ? broker::encode_hex(broker::random_bytes(8)) : options.id;
   if (!options.group.empty()) body["group"] = options.group;
   if (!options.guard.empty()) body["guard"]["condition"] = options.guard;
   if (options.guard_age_s != 0) body["guard"]["max_age_s"] = options.guard_age_s;
@@ -139,27 +141,18 @@ Result<Json> command_body(const SendOptions& options, Millis expires) {
   return body;
 }
 
-// The id is chosen here, so that a command whose outcome is unknown can be repeated safely.
-Result<Json> post_command(ControlClient& broker, const SendOptions& options, Json body) {
+Result<Json> post_command(ControlClient& broker, const SendOptions& options, const Json& body) {
   warn_if_unknown_device(broker, options.device);
   if (warn_of_unknown_names(broker, "guard", options.guard)) {
     const auto meant =
         options.campaign.confirmation.require("the guard may not work as it is meant to");
     if (!meant) return meant.error();
   }
-  const std::string id =
-      options.id.empty() ? broker::encode_hex(broker::random_bytes(8)) : options.id;
-  body["id"] = id;
   auto command = broker.call(
       {.method = "POST", .path = commands_path(options.device), .body = json_text(body)});
   if (command) return command;
-  Error error = command.error();
-  if (error.code == Errc::busy || error.code == Errc::io || error.code == Errc::unavailable) {
-    error.text += "\nIf the broker has stored the command, it can still run. `naru cmd list " +
-                  printable(options.device) + " --open` shows that. Repeat it only with --id " +
-                  printable(id) + ", which makes no second command.";
-  }
-  return error;
+  return with_repeat_advice(command.error(), "command",
+                            "naru cmd list " + options.device + " --open", body);
 }
 
 Outcome run_send(const Invocation& invocation, const SendOptions& options) {
@@ -171,7 +164,7 @@ Outcome run_send(const Invocation& invocation, const SendOptions& options) {
   const auto timeout = options.timeout.empty() ? Result<Millis>{*expires + expiry_grace}
                                                : parse_duration(options.timeout);
   if (!timeout) return timeout.error();
-  auto body = command_body(options, *expires);
+  const auto body = command_body(options, *expires);
   if (!body) return body.error();
   if (!options.campaign.is_campaign() && options.campaign.has_campaign_flags()) {
     return Error{Errc::invalid,
@@ -186,7 +179,7 @@ Outcome run_send(const Invocation& invocation, const SendOptions& options) {
                           {options.device, *body, options.wait, invocation.json,
                            options.timeout.empty() ? Instant::never() : deadline});
   }
-  const auto command = post_command(*broker, options, std::move(*body));
+  const auto command = post_command(*broker, options, *body);
   if (!command) return command.error();
   const bool json = invocation.json;
   if (options.wait) return follow_command(*broker, *command, deadline, json);

@@ -17,6 +17,7 @@
 #include "tools/naru/cli/file_argument.hpp"
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/time_argument.hpp"
+#include "tools/naru/cli/unknown_outcome.hpp"
 #include "tools/naru/manage/record_loss.hpp"
 #include "tools/naru/manage/tags_command.hpp"
 
@@ -25,6 +26,7 @@ namespace {
 
 constexpr Millis progress_interval{300};
 constexpr std::uint64_t bar_cells = 30;
+constexpr WallMillis start_tolerance = 60'000;  // The current minute still means now.
 
 struct CampaignChoice {
   std::string id, state;
@@ -33,25 +35,26 @@ struct CampaignChoice {
 
 std::string campaign_path(const std::string& id) { return "/v1/campaigns/" + percent_encode(id); }
 
-std::uint64_t total_of(const Json& campaign, std::initializer_list<const char*> states) {
-  std::uint64_t total = 0;
-  for (const char* const state : states)
-    total += campaign.at("totals").value(state, std::uint64_t{0});
-  return total;
+std::uint64_t total_of(const Json& campaign, std::string_view state) {
+  return campaign.at("totals").value(std::string{state}, std::uint64_t{0});
 }
 
-// "[######------] 120/400  118 succeeded, 2 failed  running"
+// "[######------] 120/400  118 succeeded, 1 failed, 1 expired  running"
 std::string progress_line(const Json& campaign) {
   const auto devices = campaign.at("devices").get<std::uint64_t>();
-  const std::uint64_t succeeded = total_of(campaign, {"succeeded"});
-  const std::uint64_t failed = total_of(campaign, {"failed", "rejected", "expired"});
-  const std::uint64_t ended =
-      std::min(devices, succeeded + failed + total_of(campaign, {"cancelled", "superseded"}));
+  std::uint64_t ended = total_of(campaign, "cancelled") + total_of(campaign, "superseded");
+  std::string results;
+  for (const std::string_view state : {"succeeded", "failed", "rejected", "expired"}) {
+    const std::uint64_t total = total_of(campaign, state);
+    ended = std::min(devices, ended + total);
+    if (total == 0 && state != "succeeded" && state != "failed") continue;
+    results.append(results.empty() ? "" : ", ").append(std::to_string(total) + " ").append(state);
+  }
   const auto filled =
       static_cast<std::size_t>(ended * bar_cells / std::max<std::uint64_t>(devices, 1));
   return "[" + std::string(filled, '#') + std::string(bar_cells - filled, '-') + "] " +
-         std::to_string(ended) + "/" + std::to_string(devices) + "  " + std::to_string(succeeded) +
-         " succeeded, " + std::to_string(failed) + " failed  " + member_cell(campaign, "state");
+         std::to_string(ended) + "/" + std::to_string(devices) + "  " + results + "  " +
+         member_cell(campaign, "state");
 }
 
 // A terminal gets one line that is redrawn; anything else a line for each change.
@@ -70,8 +73,9 @@ Outcome follow_campaign(ControlClient& broker, Json campaign, bool json, Instant
       print(line + "\n");
     }
     if (has_ended) {
-      return Json(total_of(campaign, {"succeeded"})) == campaign.at("devices") ? ExitCode::done
-                                                                               : ExitCode::not_done;
+      print_warnings(campaign);
+      return Json(total_of(campaign, "succeeded")) == campaign.at("devices") ? ExitCode::done
+                                                                             : ExitCode::not_done;
     }
     if (is_last)
       return Error{
@@ -97,10 +101,12 @@ Result<Json> read_device_list(const std::string& path) {
 
 Result<Json> post_campaign(ControlClient& broker, Json& body, bool is_dry_run) {
   body["dry_run"] = is_dry_run;
-  return broker.call({.method = "POST",
-                      .path = "/v1/campaigns",
-                      .body = json_text(body),
-                      .limit = cluster_change_time});
+  auto answer = broker.call({.method = "POST",
+                             .path = "/v1/campaigns",
+                             .body = json_text(body),
+                             .limit = cluster_change_time});
+  if (answer || is_dry_run) return answer;
+  return with_repeat_advice(answer.error(), "campaign", "naru campaign list", body);
 }
 
 void warn_of_unknown_devices(const Json& campaign) {
@@ -126,12 +132,20 @@ std::string preview_text(const Json& dry_run) {
 
 // Returns the dry run, or the campaign that was started. Reports slips before it starts one.
 Result<Json> review_and_post(ControlClient& broker, const CampaignOptions& options, Json body) {
-  const bool reviews = options.is_dry_run || options.is_list || options.confirmation.is_needed();
+  const bool reviews = options.is_dry_run || options.is_list || !options.start.empty() ||
+                       options.confirmation.is_needed();
   auto answer = post_campaign(broker, body, reviews);
   if (!answer) return answer;
   warn_of_unknown_devices(*answer);
   print_warnings(*answer);
   if (!reviews || options.is_dry_run) return answer;
+  // created_at is by the broker's clock. For a repeated id it is the time of the first request.
+  const auto created_at = answer->at("created_at").get<WallMillis>();
+  if (const auto start = body.value("start_at", created_at); start + start_tolerance < created_at) {
+    return Error{Errc::refused,
+                 "--start " + format_time(start) +
+                     " is in the past, and nothing was sent; to start now, omit --start"};
+  }
   if (answer->contains("warnings") && answer->at("devices") != Json(0)) {
     const auto meant = options.confirmation.require(in_quotes(member_cell(body, "command.name")) +
                                                     " would go to " + preview_text(*answer));
@@ -143,7 +157,13 @@ Result<Json> review_and_post(ControlClient& broker, const CampaignOptions& optio
 
 Result<WallMillis> parse_start(const std::string& text) {
   const WallMillis now = SystemClock{}.wall();
-  if (!text.starts_with('+')) return parse_time(text, now);
+  if (!text.starts_with('+')) {
+    auto time = parse_time(text, now);
+    if (time && !text.starts_with('-')) return time;
+    return Error{Errc::invalid,
+                 "--start " + in_quotes(text) +
+                     " is not a future time: use 2026-08-01T12:30:00Z, or +15m for a delay"};
+  }
   const auto delay = parse_duration(text.substr(1));
   if (!delay) return delay.error();
   return now + static_cast<WallMillis>(delay->count());
@@ -173,7 +193,10 @@ Outcome show_campaign(ControlClient& broker, bool json, const CampaignChoice& ch
 }
 
 Outcome cancel_campaign(ControlClient& broker, bool json, const CampaignChoice& choice) {
-  return print_campaign(broker.call({.method = "DELETE", .path = campaign_path(choice.id)}), json);
+  return print_campaign(
+      broker.call(
+          {.method = "DELETE", .path = campaign_path(choice.id), .limit = cluster_change_time}),
+      json);
 }
 
 Outcome list_results(ControlClient& broker, bool json, const CampaignChoice& choice) {
