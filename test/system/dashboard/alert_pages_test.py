@@ -212,4 +212,6 @@ def test_erasure_needs_the_id_and_an_empty_range_erases_nothing(site, open_tab, 
     tab.button("Erase").click()
     tab.fill(Device_id="car1")
     tab.confirm("Erase")
+    expect(page.get_by_role("main")).to_contain_text("Not erased: copies")
+    tab.go("fleet")
     expect(tab.card("Devices").get_by_role("link", name="car")).to_have_text(["car2"])

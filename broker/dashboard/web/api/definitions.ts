@@ -1,5 +1,6 @@
 // The collections of named definitions: alerts, trips and zones.
-import { call, get, path } from "./client";
+import { linesOf } from "../ui/format";
+import { call, get, getOrNull, path } from "./client";
 import type { JsonObject } from "./types";
 
 export type Definition = JsonObject & { name: string; source: "file" | "api"; problem?: string };
@@ -33,6 +34,33 @@ export function withOptions(
   return Object.fromEntries(
     entries.filter(([key]) => isOption(key) && changes[key]?.trim() !== ""),
   );
+}
+
+/**
+ * Returns the definition as it is now, with the differences between `loaded` and `edited`. Throws
+ * if a colleague has deleted it, or has changed one of the same options.
+ */
+export async function mergeEdits(
+  url: string,
+  loaded: JsonObject,
+  edited: JsonObject,
+): Promise<JsonObject> {
+  const current = await getOrNull<JsonObject>(url);
+  if (!current) throw new Error("Nothing was saved, because someone has deleted this definition.");
+  const [base, merged] = [withOptions(loaded, {}), withOptions(current, {})];
+  for (const key of Object.keys({ ...base, ...edited })) {
+    const [before, ours, theirs] = [base, edited, merged].map((each) => linesOf(each[key]));
+    if (ours === before || ours === theirs) continue;
+    if (theirs !== before) {
+      throw new Error(
+        `Nothing was saved, because someone has changed '${key}' too. Reload the page.`,
+      );
+    }
+    const value = edited[key];
+    if (value === undefined) delete merged[key];
+    else merged[key] = value;
+  }
+  return merged;
 }
 
 /** Applies the edits to the definition as it is now, so that a colleague's changes stay. */

@@ -1,4 +1,4 @@
-// Whether all nodes run a release that can search by tags, sort alerts and list open trips.
+// Whether all nodes run a release that can search by tags and sort alerts.
 import { useEffect } from "preact/hooks";
 import { Store, useStore } from "../store";
 import { call, path } from "./client";

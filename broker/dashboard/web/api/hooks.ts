@@ -176,3 +176,9 @@ export function useSettled(text: string, ms = 200): string {
   }, [text, ms]);
   return settled;
 }
+
+/** A row that has just taken another's place must not get the click that was meant for that one. */
+export function useHasMoved(keys: string[] = []): (row: number) => boolean {
+  const seen = JSON.parse(useSettled(JSON.stringify(keys), 1000)) as string[];
+  return (row) => row < seen.length && seen[row] !== keys[row];
+}

@@ -140,10 +140,10 @@ export interface Campaign {
   created_at: number;
   devices: number;
   totals: Record<string, number>;
+  warnings?: string[];
 }
 
 export interface DryRun extends Campaign {
-  warnings?: string[];
   preview?: string[];
   /** Null if the ids could not be checked. */
   unknown_devices?: string[] | null;

@@ -19,6 +19,7 @@ import {
   Table,
   Time,
   useCount,
+  Warnings,
   When,
 } from "../ui/parts";
 import { GuardText } from "./CommandFields";
@@ -50,7 +51,7 @@ export function commandFacts({
     ["Guard", guard ? <GuardText guard={guard} /> : "none"],
     ["Group", group],
     ["Expires after", exactDuration(expires_s)],
-    ["Start", start_at > created_at ? moment(start_at) : null],
+    ["Start", start_at > created_at ? moment(start_at) : "at once"],
     ["Aborts at", abort && `${abort.failed_percent} % failed, after ${abort.min_results} results`],
   ];
 }
@@ -98,6 +99,7 @@ function Results({ campaign }: { campaign: Campaign }) {
   );
   return (
     <Card title="Results" tools={filter} flush>
+      <Warnings texts={campaign.warnings} />
       <When of={page}>
         {({ results, next }) => (
           <>

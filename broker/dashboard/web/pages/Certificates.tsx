@@ -5,7 +5,7 @@ import { useGet, useLaneCheck } from "../api/hooks";
 import { may } from "../api/session";
 import type { Certificate, CertificatePage } from "../api/types";
 import { href, useParameter } from "../router";
-import { count, moment, duration } from "../ui/format";
+import { count, moment, roughDuration } from "../ui/format";
 import { Choice, ConfirmButton, usePager } from "../ui/forms";
 import { Badge, Card, DeviceLink, Empty, Note, PageHead, Table, When } from "../ui/parts";
 
@@ -14,7 +14,7 @@ const SOON_DAYS = 30;
 
 function Expiry({ at }: { at: number }) {
   const seconds = (at - Date.now()) / 1000;
-  const text = seconds > 0 ? `in ${duration(seconds)}` : `${duration(-seconds)} ago`;
+  const text = seconds > 0 ? `in ${roughDuration(seconds)}` : `${roughDuration(-seconds)} ago`;
   return <time title={moment(at)}>{text}</time>;
 }
 

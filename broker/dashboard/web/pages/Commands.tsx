@@ -1,14 +1,14 @@
 // The list of campaigns, and the form that starts one.
 import { Fragment, type VNode } from "preact";
 import { useState } from "preact/hooks";
-import { call, path, requireComplete } from "../api/client";
+import { call, getOrNull, path, requireComplete } from "../api/client";
 import { newId } from "../api/commands";
 import { useAction, useDraft, useGet } from "../api/hooks";
 import { may } from "../api/session";
 import type { Campaign, DryRun } from "../api/types";
-import { useSaved } from "../drafts";
+import { useRemembered, useSaved } from "../drafts";
 import { href } from "../router";
-import { count, number, sentence, shorten, zoneAt } from "../ui/format";
+import { count, moment, number, sentence, shorten, zoneAt } from "../ui/format";
 import { ConfirmDialog, Field, Form, WHOLE_NUMBER } from "../ui/forms";
 import {
   Card,
@@ -26,6 +26,9 @@ import {
 import { CampaignBadge, CampaignProgress, commandFacts, failuresOf, selectionOf } from "./Campaign";
 import { CommandFields, useCommandDraft } from "./CommandFields";
 import { HeldCommands } from "./HeldCommands";
+
+/** The current minute still means now. */
+const START_TOLERANCE_MS = 60_000;
 
 interface Review {
   dryRun: DryRun;
@@ -119,10 +122,19 @@ function NewCampaign() {
   });
   const [planned, setPlanned] = useState<Review>();
   const action = useAction();
+  // After an error the campaign may have been stored, so the next attempt keeps its id.
+  const [attemptedId, setAttemptedId] = useRemembered("attempt", "");
   const review = async () => {
+    const earlier = attemptedId && (await getOrNull<Campaign>(path(["campaigns", attemptedId])));
+    if (earlier && earlier.state !== "preparing") {
+      setAttemptedId(() => "");
+      throw new Error(
+        `The earlier attempt was stored, and is ${earlier.state}. Review again only for a second campaign.`,
+      );
+    }
     const command = draft.json();
     const plan = {
-      id: values.id || newId(),
+      id: values.id || attemptedId || newId(),
       match: values.match || undefined,
       where: values.where || undefined,
       devices: values.devices.trim() ? values.devices.trim().split(/\s*\n\s*/) : undefined,
@@ -145,7 +157,14 @@ function NewCampaign() {
       const reasons = (dryRun.warnings ?? []).map(sentence);
       throw new Error(["No known device matches this selection.", ...reasons].join(" "));
     }
-    setPlanned({ dryRun, start: () => post({ selection: dryRun.selection }) });
+    if (plan.start_at && plan.start_at + START_TOLERANCE_MS < dryRun.created_at) {
+      throw new Error(`The start ${moment(plan.start_at)} is in the past. To start now, clear it.`);
+    }
+    const start = () => {
+      setAttemptedId(() => plan.id);
+      return post({ selection: dryRun.selection });
+    };
+    setPlanned({ dryRun, start });
   };
   return (
     <Card title="New campaign">

@@ -2,22 +2,14 @@ import type { VNode } from "preact";
 import { useMemo } from "preact/hooks";
 import { path } from "../api/client";
 import { useHasFormat4 } from "../api/format";
-import {
-  useDraft,
-  useFields,
-  useGet,
-  usePoll,
-  useSettled,
-  type Loaded,
-  type Read,
-} from "../api/hooks";
+import { useFields, useGet, usePoll, useSettled, type Loaded, type Read } from "../api/hooks";
 import { may } from "../api/session";
 import type { Device, JsonObject, Vehicle } from "../api/types";
 import { VehicleMap } from "../map/VehicleMap";
 import { href, navigate, useParameter } from "../router";
 import { useStore } from "../store";
 import { number, reading } from "../ui/format";
-import { Choice, Field, Form, usePager } from "../ui/forms";
+import { Choice, Field, FilterForm, Form, usePager } from "../ui/forms";
 import { findTag, nameTag } from "../ui/names";
 import {
   Card,
@@ -87,7 +79,7 @@ function ListOptions() {
   const [where, setWhere] = useParameter("where");
   const [signals, setSignals] = useParameter("signals");
   const [tags, setTags] = useParameter("tags");
-  const { values, bind } = useDraft({ where, signals, tags, name: nameTag.value });
+  const { values, bind } = useFields({ where, signals, tags, name: nameTag.value });
   const apply = () => {
     nameTag.set(values.name.trim());
     setWhere(values.where.trim());
@@ -95,27 +87,24 @@ function ListOptions() {
     setTags(namesOf(values.tags).join());
   };
   return (
-    <Form onSubmit={apply}>
-      <div class="inline-fields">
-        <Field label="List only where">
-          <input
-            class="mono"
-            placeholder="battery < 20 and tag('depot') = 'north'"
-            {...bind("where")}
-          />
-        </Field>
-        <Field label="Signal columns">
-          <input class="mono" placeholder="speed, battery" {...bind("signals")} />
-        </Field>
-        <Field label="Tag columns">
-          <input class="mono" placeholder="depot, model" {...bind("tags")} />
-        </Field>
-        <Field label="Name devices by tag">
-          <input class="mono" placeholder="plate" {...bind("name")} />
-        </Field>
-        <button>Apply</button>
-      </div>
-    </Form>
+    <FilterForm isApplied={values.where.trim() === where.trim()} apply={apply}>
+      <Field label="List only where">
+        <input
+          class="mono"
+          placeholder="battery < 20 and tag('depot') = 'north'"
+          {...bind("where")}
+        />
+      </Field>
+      <Field label="Signal columns">
+        <input class="mono" placeholder="speed, battery" {...bind("signals")} />
+      </Field>
+      <Field label="Tag columns">
+        <input class="mono" placeholder="depot, model" {...bind("tags")} />
+      </Field>
+      <Field label="Name devices by tag">
+        <input class="mono" placeholder="plate" {...bind("name")} />
+      </Field>
+    </FilterForm>
   );
 }
 

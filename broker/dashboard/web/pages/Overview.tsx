@@ -4,7 +4,7 @@ import { useGet, usePoll, type Read } from "../api/hooks";
 import type { History, Sample, Status } from "../api/types";
 import { href, useParameter } from "../router";
 import { Chart } from "../ui/Chart";
-import { count, duration, number, sentence } from "../ui/format";
+import { count, roughDuration, number, sentence } from "../ui/format";
 import { Choice } from "../ui/forms";
 import { Icon } from "../ui/icons";
 import { Card, Empty, Facts, PageHead, useIsUncertain, When } from "../ui/parts";
@@ -129,7 +129,7 @@ export function Overview(): VNode {
           <Facts
             rows={[
               ["Version", status.data.node.version],
-              ["Running for", duration(status.data.node.uptime_s)],
+              ["Running for", roughDuration(status.data.node.uptime_s)],
               ["Persistent sessions", number(status.data.sessions)],
               ["Subscriptions", number(status.data.subscriptions)],
               ["Queued messages", number(status.data.queued_messages)],

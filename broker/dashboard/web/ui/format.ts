@@ -25,7 +25,20 @@ export function bytes(value: number): string {
   return `${number(value / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
 }
 
+/** A measured time, to the second: 1 h 59 min 5 s. */
 export function duration(seconds: number): string {
+  const parts = {
+    d: seconds / 86_400,
+    h: (seconds / 3600) % 24,
+    min: (seconds / 60) % 60,
+    s: seconds % 60,
+  };
+  const shown = Object.entries(parts).filter(([, value]) => value >= 1);
+  return shown.map(([unit, value]) => `${Math.floor(value)} ${unit}`).join(" ") || "0 s";
+}
+
+/** Rounds down to one unit. Use it only for a distance from the present. */
+export function roughDuration(seconds: number): string {
   if (seconds < 60) return `${Math.floor(seconds)} s`;
   if (seconds < 3600) return `${Math.floor(seconds / 60)} min`;
   if (seconds < 172_800) return `${Math.floor(seconds / 3600)} h`;
@@ -41,7 +54,7 @@ export function exactDuration(seconds: number): string {
 
 export function ago(at: number): string {
   const seconds = (Date.now() - at) / 1000;
-  return seconds < 5 ? "just now" : `${duration(seconds)} ago`;
+  return seconds < 5 ? "just now" : `${roughDuration(seconds)} ago`;
 }
 
 export function clock(at: number): string {

@@ -3,7 +3,7 @@ import type { ComponentChildren, VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useAction } from "../api/hooks";
 import { useRemembered } from "../drafts";
-import { Empty, Failure } from "./parts";
+import { Empty, Failure, Note } from "./parts";
 
 type Children = { children?: ComponentChildren };
 
@@ -28,6 +28,19 @@ export function Form({ onSubmit, children }: Children & { onSubmit: () => void }
     <form class="stack" onSubmit={submit} autocomplete="off" spellcheck={false}>
       {children}
     </form>
+  );
+}
+
+/** The fields above a list. Keep them in useFields(): a draft would return above another list. */
+export function FilterForm(props: Children & { isApplied: boolean; apply: () => void }): VNode {
+  return (
+    <Form onSubmit={props.apply}>
+      <div class="inline-fields">
+        {props.children}
+        <button>Apply</button>
+      </div>
+      {!props.isApplied && <Note tone="plain">This filter is not applied yet.</Note>}
+    </Form>
   );
 }
 

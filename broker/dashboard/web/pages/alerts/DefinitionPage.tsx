@@ -5,6 +5,7 @@ import { call, path } from "../../api/client";
 import {
   createDefinition,
   listDefinitions,
+  mergeEdits,
   withOptions,
   type Definition,
 } from "../../api/definitions";
@@ -30,15 +31,9 @@ function Editor({ kind, original }: { kind: Kind; original?: Definition }) {
   // An error is about the input as it was.
   useEffect(() => clear(), [clear, values]);
   const saved = useSaved();
-  // A colleague may have changed other options since the page was loaded.
-  const update = async (loaded: Definition) => {
-    const current = (await listDefinitions(kind.collection)).find((each) => each.name === name);
-    const edits = Object.entries(options).filter(([key, text]) => text !== linesOf(loaded[key]));
-    const edited = withOptions(current ?? loaded, Object.fromEntries(edits));
-    await call("PUT", path([kind.collection, name]), edited);
-  };
   const save = async () => {
-    if (original) await update(original);
+    const url = path([kind.collection, name]);
+    if (original) await call("PUT", url, await mergeEdits(url, original, definition));
     else await createDefinition(kind.collection, name, definition);
     saved("alerts");
   };

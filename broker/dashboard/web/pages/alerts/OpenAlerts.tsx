@@ -1,7 +1,7 @@
 import type { ComponentChildren, VNode } from "preact";
 import { call, path } from "../../api/client";
 import { useHasFormat4 } from "../../api/format";
-import { useAction, useGet, usePoll, useSettled } from "../../api/hooks";
+import { useAction, useGet, usePoll, useHasMoved } from "../../api/hooks";
 import { may } from "../../api/session";
 import type { ClusterAnswer, OpenAlert } from "../../api/types";
 import { Store, useStore } from "../../store";
@@ -57,10 +57,8 @@ export function OpenAlerts(props: {
     acknowledgements.set(acknowledgements.value + 1);
   };
   const action = useAction();
-  // A row that has just taken another's place must not get the click that was meant for that one.
   const rows = page.data?.alerts.map(({ alert, device }) => `${alert}/${device}`) ?? [];
-  const seen = JSON.parse(useSettled(JSON.stringify(rows), 1000)) as string[];
-  const hasMoved = (row: number) => row < seen.length && seen[row] !== rows[row];
+  const hasMoved = useHasMoved(rows);
   const hasNone = !page.data?.alerts.length && !page.gap && !page.error;
   if (query.device && !pager.after && hasNone) return null;
   const acknowledgement = (

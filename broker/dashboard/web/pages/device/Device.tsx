@@ -7,22 +7,13 @@ import type { Device, DeviceState } from "../../api/types";
 import { lastAddress, useParameter } from "../../router";
 import { moment, words } from "../../ui/format";
 import { useDeviceName } from "../../ui/names";
-import {
-  DeviceLink,
-  Empty,
-  Facts,
-  Note,
-  PageHead,
-  PresenceBadge,
-  Time,
-  When,
-} from "../../ui/parts";
+import { DeviceLink, Empty, Facts, PageHead, PresenceBadge, Time, When } from "../../ui/parts";
 import { OpenAlerts } from "../alerts/OpenAlerts";
 import { Events, Trips } from "./Activity";
 import { Delivery } from "./Delivery";
 import { DeviceCommands } from "./DeviceCommands";
 import { DeviceTags } from "./DeviceTags";
-import { Erase } from "./Erase";
+import { Erase, ErasureResult, type Erasure } from "./Erase";
 import { Location } from "./Location";
 import { OpenTrips } from "./OpenTrips";
 import { Presence } from "./Presence";
@@ -107,7 +98,8 @@ function Details({ device, state }: { device: Device; state: DeviceState }) {
 export function DevicePage({ id }: { id: string }): VNode {
   const loaded = usePoll(id, () => load(id), 900);
   // Each erasure starts the cards over, so that none keeps erased values.
-  const [erasures, setErasures] = useState(0);
+  const [erasures, setErasures] = useState<Erasure[]>([]);
+  const erasure = erasures.at(-1);
   const device = loaded.data?.device;
   const name = useDeviceName(id, device?.tags ?? {});
   return (
@@ -117,14 +109,16 @@ export function DevicePage({ id }: { id: string }): VNode {
         parent={["Fleet", lastAddress("fleet")]}
         badge={device && <PresenceBadge device={device} />}
       >
-        {may("eraseDevice") && <Erase id={id} onRangeErased={() => setErasures(erasures + 1)} />}
+        {may("eraseDevice") && (
+          <Erase id={id} onErased={(next) => setErasures([...erasures, next])} />
+        )}
       </PageHead>
-      {erasures > 0 && <Note tone="good">The records of that time range are erased.</Note>}
+      {erasure && <ErasureResult {...erasure} />}
       <LastRefusal id={id} device={device} />
       <When of={loaded}>
         {(data) =>
           data ? (
-            <Details key={erasures} {...data} />
+            <Details key={erasures.length} {...data} />
           ) : (
             <>
               <Empty title="Unknown device">It has never connected, or has been forgotten.</Empty>

@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import { call, get, path } from "../../api/client";
 import { FINAL_STATES, newId } from "../../api/commands";
 import { findDoubts } from "../../api/doubts";
-import { useAction, usePoll } from "../../api/hooks";
+import { useAction, useHasMoved, usePoll } from "../../api/hooks";
 import { may, session } from "../../api/session";
 import type { Command } from "../../api/types";
 import { useRemembered } from "../../drafts";
@@ -18,7 +18,7 @@ const USUAL_NAMES = ["unlock", "lock", "honk"];
 interface History {
   /** Newest first: the newest SHOWN_MAX, and all older ones that are open. */
   shown: Command[];
-  /** By name: the newest command with a guard, or the newest of all if none has one. */
+  /** By name: the newest command of the highest modelRank(). */
   models: Map<string, Command>;
 }
 
@@ -50,7 +50,8 @@ function QueuedReason({ command }: { command: Command }) {
   return <p class="detail">Stored. {reason && sentence(reason)}</p>;
 }
 
-function Timeline({ command, cancel }: { command: Command; cancel: () => void }) {
+function Timeline(props: { command: Command; hasMoved: boolean; cancel: () => void }) {
+  const { command, hasMoved, cancel } = props;
   return (
     <li class="command">
       <div class="row between">
@@ -63,7 +64,7 @@ function Timeline({ command, cancel }: { command: Command; cancel: () => void })
         <small class="row">
           <Time at={command.created_at} />
           {isOpen(command) && may("cancelCommand") && (
-            <button type="button" onClick={cancel}>
+            <button type="button" disabled={hasMoved} onClick={cancel}>
               Cancel
             </button>
           )}
@@ -180,6 +181,12 @@ function SendForm(props: { id: string; history?: History; onSent: () => void }) 
   );
 }
 
+/** The guard of a cancelled command may be mistyped, but it is a safer suggestion than none. */
+function modelRank(command?: Command): number {
+  if (!command?.guard) return 0;
+  return command.state === "cancelled" ? 1 : 2;
+}
+
 /** After the first call it asks only for the time of the commands that are shown. */
 async function loadCommands(id: string, known?: History): Promise<History> {
   const since =
@@ -190,7 +197,9 @@ async function loadCommands(id: string, known?: History): Promise<History> {
   if (page.next) page = await get<Page>(url());
   const models = new Map(known?.models);
   for (const each of page.commands) {
-    if (each.guard || !models.get(each.name)?.guard) models.set(each.name, each);
+    const model = models.get(each.name);
+    if (modelRank(each) >= modelRank(model)) models.set(each.name, each);
+    else if (each.id === model?.id) return loadCommands(id); // The model has been cancelled.
   }
   const shown = page.commands.reverse().filter((each, age) => age < SHOWN_MAX || isOpen(each));
   return { shown, models };
@@ -203,6 +212,7 @@ export function DeviceCommands({ id }: { id: string }): VNode {
     ({ shown }) => (shown.some((each) => isOpen(each) && each.state !== "queued") ? 300 : 1000),
   );
   const action = useAction();
+  const hasMoved = useHasMoved(commands.data?.shown.map((each) => each.id));
   const cancel = (command: Command) =>
     action.run(() =>
       call("DELETE", path(["devices", id, "commands", command.id])).then(commands.reload),
@@ -219,8 +229,13 @@ export function DeviceCommands({ id }: { id: string }): VNode {
             </Empty>
           ) : (
             <ul class="commands" tabIndex={0} aria-label="Recent commands">
-              {list.map((command) => (
-                <Timeline key={command.id} command={command} cancel={() => cancel(command)} />
+              {list.map((command, row) => (
+                <Timeline
+                  key={command.id}
+                  command={command}
+                  hasMoved={hasMoved(row)}
+                  cancel={() => cancel(command)}
+                />
               ))}
               {list.length >= SHOWN_MAX && (
                 <li class="pager muted">Older commands that have ended are not shown.</li>

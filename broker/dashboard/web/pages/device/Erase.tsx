@@ -3,8 +3,9 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { call, path } from "../../api/client";
 import { useFields } from "../../api/hooks";
-import { navigate } from "../../router";
-import { Choice, ConfirmDialog, Field } from "../../ui/forms";
+import { number, sentence, words } from "../../ui/format";
+import { Check, Choice, ConfirmDialog, Field } from "../../ui/forms";
+import { Note } from "../../ui/parts";
 import { parseTimes } from "./range";
 
 const SCOPES: [string, string][] = [
@@ -12,18 +13,48 @@ const SCOPES: [string, string][] = [
   ["range", "A time range"],
 ];
 
-interface Props {
-  id: string;
-  onRangeErased: () => void;
+export interface Erasure {
+  known: boolean;
+  /** A node of an earlier release sends neither list. */
+  erased?: Record<string, number>;
+  left?: { kind: string; count: number | null; names: string[]; reason: string }[];
 }
 
-function EraseDialog({ id, onRangeErased, onClose }: Props & { onClose: () => void }) {
+export function ErasureResult({ known, erased = {}, left = [] }: Erasure): VNode {
+  const counts = Object.entries(erased)
+    .filter(([, count]) => count > 0)
+    .map(([kind, count]) => `${words(kind)} ${number(count)}`);
+  return (
+    <Note tone={known ? "warn" : "bad"}>
+      <div>
+        <p>
+          {known
+            ? `Erased: ${counts.join(", ") || "no counted items"}.`
+            : "This device was not known. Check its id."}
+        </p>
+        {left.map(({ kind, count, names, reason }) => (
+          <p key={kind}>
+            <strong>Not erased: {words(kind)}</strong>
+            {count !== null && ` ${number(count)} (${names.join(", ")})`}. {sentence(reason)}
+          </p>
+        ))}
+      </div>
+    </Note>
+  );
+}
+
+interface Props {
+  id: string;
+  onErased: (erasure: Erasure) => void;
+}
+
+function EraseDialog({ id, onErased, onClose }: Props & { onClose: () => void }) {
   const { values, set, bind } = useFields({ scope: "all", from: "", to: "", typed: "" });
   const isWhole = values.scope === "all";
+  const [anyKey, setAnyKey] = useState(false);
   const erase = async () => {
-    await call("DELETE", path(["devices", id], isWhole ? {} : parseTimes(values)));
-    if (isWhole) navigate("fleet");
-    else onRangeErased();
+    const query = { ...(isWhole ? {} : parseTimes(values)), any_key: anyKey };
+    onErased(await call<Erasure>("DELETE", path(["devices", id], query)));
   };
   return (
     <ConfirmDialog
@@ -62,6 +93,11 @@ function EraseDialog({ id, onRangeErased, onClose }: Props & { onClose: () => vo
             </Field>
           </>
         )}
+        <Check
+          label="Also what it has sent under other keys, even for other devices (any_key)"
+          on={anyKey}
+          set={setAnyKey}
+        />
         <Field label="Device id" hint="Type it to confirm.">
           <input autocomplete="off" spellcheck={false} {...bind("typed")} />
         </Field>

@@ -2,7 +2,7 @@
 import type { ComponentChildren, VNode } from "preact";
 import { may } from "../../api/session";
 import { href } from "../../router";
-import { bytes, duration } from "../../ui/format";
+import { bytes, roughDuration } from "../../ui/format";
 import { Badge, Facts, useCount, useIsUncertain } from "../../ui/parts";
 import type { Flow } from "./flow";
 
@@ -129,7 +129,7 @@ export function Diagram({ flow }: { flow: Flow }): VNode {
                 state={state}
                 lines={[
                   `${kind} · ${perSecond(rates.get(`sink ${name}`))}`,
-                  `Lag: ${count(lag, "record")}${lag_s ? `, ${duration(lag_s)}` : ""}`,
+                  `Lag: ${count(lag, "record")}${lag_s ? `, ${roughDuration(lag_s)}` : ""}`,
                 ]}
               />
             ))}

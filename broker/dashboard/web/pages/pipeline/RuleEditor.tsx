@@ -2,6 +2,7 @@
 import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
 import { call, path } from "../../api/client";
+import { mergeEdits } from "../../api/definitions";
 import { useAction, useDraft } from "../../api/hooks";
 import { may } from "../../api/session";
 import type { JsonObject, Rule, Stream } from "../../api/types";
@@ -147,12 +148,13 @@ function definitionOf(original: JsonObject, values: Values): JsonObject {
   return definition;
 }
 
-async function save(name: string, definition: JsonObject, isNew: boolean): Promise<void> {
+async function save(name: string, edited: JsonObject, loaded?: JsonObject): Promise<void> {
   // An incomplete answer has all the names too.
   const { rules } = await call<{ rules: Rule[] }>("GET", path("rules"));
-  if (isNew && rules.some((rule) => rule.name === name)) {
+  if (!loaded && rules.some((rule) => rule.name === name)) {
     throw new Error(`A rule named ${name} exists. Choose another name.`);
   }
+  const definition = loaded ? await mergeEdits(path(["rules", name]), loaded, edited) : edited;
   // An invalid rule must not leave a new stream behind.
   await call("POST", path(["rules", name, "test"]), { rule: definition, topic: "check" });
   const target = linesOf(definition.to).trim();
@@ -170,7 +172,7 @@ export function RuleEditor({ name, original }: { name?: string; original: JsonOb
   });
   const saving = useAction();
   const saved = useSaved();
-  const submit = () => save(rule.values.name ?? "", definition, !name);
+  const submit = () => save(rule.values.name ?? "", definition, name ? original : undefined);
   const definition = definitionOf(original, rule.values);
   // An error is about the input as it was.
   const clearSaving = saving.clear;

@@ -2,6 +2,7 @@
 import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
 import { call, path } from "../../api/client";
+import { mergeEdits } from "../../api/definitions";
 import { useAction, useDraft } from "../../api/hooks";
 import type { Connector, JsonObject, SinkOption, SinkOptions } from "../../api/types";
 import { useSaved } from "../../drafts";
@@ -20,12 +21,13 @@ function definitionOf(options: SinkOption[], values: Values): JsonObject {
   return definition;
 }
 
-async function save(name: string, definition: JsonObject, isNew: boolean): Promise<void> {
+async function save(name: string, edited: JsonObject, loaded?: JsonObject): Promise<void> {
   // An incomplete answer has all the names too.
   const { sinks } = await call<{ sinks: Connector[] }>("GET", path("sinks"));
-  if (isNew && sinks.some((sink) => sink.name === name)) {
+  if (!loaded && sinks.some((sink) => sink.name === name)) {
     throw new Error(`A sink named ${name} exists. Choose another name.`);
   }
+  const definition = loaded ? await mergeEdits(path(["sinks", name]), loaded, edited) : edited;
   await call("PUT", path(["sinks", name]), definition);
 }
 
@@ -105,7 +107,8 @@ export function SinkEditor(props: SinkOptions & { name?: string; original: JsonO
     options
       .filter((option) => (option.default === "" || option.key in original) === areMain)
       .map((option) => <OptionField key={option.key} option={option} {...bind(option.key)} />);
-  const submit = () => save(values.name ?? "", definitionOf(options, values), !name);
+  const submit = () =>
+    save(values.name ?? "", definitionOf(options, values), name ? original : undefined);
   return (
     <div class="columns wide-first">
       <Card title="Sink">

@@ -2,13 +2,14 @@
 import type { VNode } from "preact";
 import { getOrNull, path } from "../../api/client";
 import { editDefinition } from "../../api/definitions";
-import { useDraft, useGet, usePoll, type Read } from "../../api/hooks";
+import { useFields, useGet, usePoll, type Read } from "../../api/hooks";
 import { may } from "../../api/session";
 import type { JsonObject, RecordPage, Stream } from "../../api/types";
-import { href, navigate, useParameter } from "../../router";
+import { href, navigate, route, useParameter } from "../../router";
+import { useStore } from "../../store";
 import { linesOf, localTime, moment, payloadText, shorten, zoneAt } from "../../ui/format";
 import { FormDialog, type Input } from "../../ui/FormDialog";
-import { Field, Form, usePager } from "../../ui/forms";
+import { Field, FilterForm, usePager } from "../../ui/forms";
 import { Card, Empty, PageHead, Table, When } from "../../ui/parts";
 
 const PAGE = 50;
@@ -43,7 +44,8 @@ function Selection() {
   const [from, setFrom] = useParameter("from");
   const [to, setTo] = useParameter("to");
   const shown = (time: string) => (/^\d{1,14}$/.test(time) ? localTime(Number(time)) : "");
-  const { values, bind } = useDraft({ key, from: shown(from), to: shown(to) });
+  const applied = { key, from: shown(from), to: shown(to) };
+  const { values, bind } = useFields(applied);
   const apply = () => {
     setKey(values.key);
     setFrom(values.from && String(Date.parse(values.from)));
@@ -51,20 +53,17 @@ function Selection() {
   };
   const zone = zoneAt(Date.now());
   return (
-    <Form onSubmit={apply}>
-      <div class="inline-fields">
-        <Field label="Key">
-          <input class="mono" placeholder="a device, or in the audit a caller" {...bind("key")} />
-        </Field>
-        <Field label={`From (${zone})`}>
-          <input type="datetime-local" step={1} {...bind("from")} />
-        </Field>
-        <Field label={`To (${zone})`}>
-          <input type="datetime-local" step={1} {...bind("to")} />
-        </Field>
-        <button>Apply</button>
-      </div>
-    </Form>
+    <FilterForm isApplied={JSON.stringify(values) === JSON.stringify(applied)} apply={apply}>
+      <Field label="Key">
+        <input class="mono" placeholder="a device, or in the audit a caller" {...bind("key")} />
+      </Field>
+      <Field label={`From (${zone})`}>
+        <input type="datetime-local" step={1} {...bind("from")} />
+      </Field>
+      <Field label={`To (${zone})`}>
+        <input type="datetime-local" step={1} {...bind("to")} />
+      </Field>
+    </FilterForm>
   );
 }
 
@@ -129,6 +128,7 @@ function Records({ name }: { name: string }) {
 
 export function Streams({ name }: { name?: string }): VNode {
   const streams = useGet<{ streams: Stream[] }>(path("streams"), 10_000).data?.streams ?? [];
+  const { query } = useStore(route);
   const names = new Set([...streams.map((each) => each.name), ...(name ? [name] : [])]);
   return (
     <>
@@ -147,7 +147,7 @@ export function Streams({ name }: { name?: string }): VNode {
       </PageHead>
       {name && (
         <>
-          <Selection />
+          <Selection key={query.toString()} />
           <Records name={name} />
         </>
       )}
