@@ -36,7 +36,12 @@ bool is_map_of_strings(const JsonSpan& value) {
 
 void add_job_state(JsonObjectWriter& out, const CommandRow& row) {
   out.text("status", job_status(state_of(row)));
-  if (is_map_of_strings(whole_json(row.result))) out.raw("statusDetails", row.result);
+  // A guard's reason quotes tags and state, which MQTT clients must not read.
+  if (state_of(row) == CommandState::rejected && row.result.starts_with(R"({"reason":"guard: )")) {
+    out.raw("statusDetails", R"({"reason":"guard: the condition is not met"})");
+  } else if (is_map_of_strings(whole_json(row.result))) {
+    out.raw("statusDetails", row.result);
+  }
 }
 
 void add_job_summary(JsonObjectWriter& out, const CommandRow& row) {

@@ -25,6 +25,11 @@ auto job_order(const CommandRow& row, CommandState state) {
   return std::tuple{!is_job_in_progress(state), row.created_at, BytesView{row.id}};
 }
 
+// The response to start-next can be lost, so only the device's own report outlasts the expiry.
+bool is_job_overdue(const CommandRow& row, StoreMillis now) {
+  return (state_of(row) == CommandState::running ? due_at(row) : row.expires_at) <= now;
+}
+
 // A device's first report also adds the step `delivered`, in the same record.
 std::optional<CommandState> state_before_last_record(const CommandRow& row) {
   if (row.steps.size() < 2) return std::nullopt;
@@ -66,7 +71,7 @@ LaneJobs::Rows LaneJobs::pending(LaneState& lane, BytesView device) {
   Rows rows;
   for (const CommandRow* stored : lane.ledger().open_of(device)) {
     const CommandRow* const row = commands_.latest(lane, device, stored->id);
-    const bool is_open = !has_ended(state_of(*row)) && due_at(*row) > context_.store_now;
+    const bool is_open = !has_ended(state_of(*row)) && !is_job_overdue(*row, context_.store_now);
     if (is_open && is_job(*row) && !is_held(lane, *row)) rows.push_back(row);
   }
   std::ranges::sort(rows, {},
@@ -81,13 +86,12 @@ bool LaneJobs::hand_out(LaneState& lane, const CommandRow& row) {
   return true;
 }
 
-// The response to start-next can be lost, so only the device's own report ends the checks.
 bool LaneJobs::shows_document(LaneState& lane, const CommandRow& row) {
-  if (!LaneGuards::find(lane, row)) return true;
   const CommandState state = state_of(row);
-  if (state == CommandState::accepted)
-    return row.expires_at > context_.store_now && commands_.may_repeat(lane, row);
-  return !has_ended(state) || state == CommandState::succeeded || state == CommandState::failed;
+  if (state == CommandState::rejected) return !LaneGuards::find(lane, row);
+  if (has_ended(state)) return device_may_report(state);
+  return !is_job_overdue(row, context_.store_now) &&
+         (state != CommandState::accepted || commands_.may_repeat(lane, row));
 }
 
 const CommandRow* LaneJobs::next_job(LaneState& lane, const Rows& rows, bool is_fetch) {
@@ -171,9 +175,7 @@ void LaneJobs::start_next(Exchange& exchange) {
   const Bytes id = row->id;
   const bool with_document = shows_document(exchange.lane, *row);
   if (!is_job_in_progress(state_of(*row))) {
-    const CommandState state =
-        LaneGuards::find(exchange.lane, *row) ? CommandState::accepted : CommandState::running;
-    commands_.append_step(exchange.lane, thing, id, state,
+    commands_.append_step(exchange.lane, thing, id, CommandState::accepted,
                           exchange.message.member("statusDetails").raw, exchange.unit);
   }
   exchange.response.raw(
@@ -315,7 +317,6 @@ bool LaneJobs::may_be_online(BytesView device) const {
 
 bool LaneJobs::is_listening(LaneState& lane, BytesView device, BytesView topic) {
   if (clients_.find(device) == nullptr) return false;
-  if (!context_.settings.fleet.client_id_suffixes.empty()) return publisher_.has_subscriber(topic);
   return publisher_.has_subscriber(topic, clients_.route_of(lane, device));
 }
 
@@ -343,10 +344,16 @@ void LaneJobs::notify_list(BytesView device, Rows rows) {
 void LaneJobs::notify_next(LaneState& lane, BytesView device, const Rows& rows) {
   const Bytes topic = job_topic(device, "notify-next");
   if (!replies_.is_wanted(topic)) return;
-  // The notice checks the guard and counts as a fetch, so another subscriber must not cause it.
-  const bool has_guard = !rows.empty() && LaneGuards::find(lane, *rows.front());
+  // Only a notice to the device's own client counts as a fetch. This lane cannot tell its programs
+  // from other subscribers, so a job that is announced to them stays queued.
   const bool is_fetch = is_listening(lane, device, topic);
-  if (has_guard && !is_fetch) return;
+  if (!is_fetch && !rows.empty() && LaneGuards::find(lane, *rows.front())) {
+    const bool may_reach_program = !context_.settings.fleet.client_id_suffixes.empty() &&
+                                   clients_.find(device) != nullptr &&
+                                   publisher_.has_subscriber(topic);
+    const bool has_started = is_job_in_progress(state_of(*rows.front()));
+    if (!may_reach_program || (!has_started && !commands_.pass_guard(lane, *rows.front()))) return;
+  }
   const CommandRow* const next = next_job(lane, rows, is_fetch);
   // If the end of an earlier job is not committed yet, that commit announces the next job.
   for (const CommandRow* stored : lane.ledger().open_of(device)) {

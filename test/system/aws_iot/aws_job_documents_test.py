@@ -1,0 +1,60 @@
+"""Which clients get a job's document and details, and until when."""
+
+import json
+
+import pytest
+
+from aws_fleet import request
+from command_devices import await_command, report, send_command, take_commands
+
+GUARDS = [{}, {"guard": {"condition": "speed = 0", "max_age_s": 600}}]
+
+
+def ask(car, operation: str, **body) -> dict:
+    return request(car, f"$aws/things/{car.client_id}/jobs/{operation}", body)[1]
+
+
+@pytest.mark.parametrize("guard", GUARDS)
+def test_a_subscriber_that_may_be_a_program_consumes_no_command(
+    start_broker, fleet, join, tmp_path, guard
+) -> None:
+    (tmp_path / "acl").write_text("topic read $aws/#\ntopic read vehicles/#\n")
+    broker = start_broker(fleet.settings(f"clientid_suffix -ota\nacl_file {tmp_path}/acl"))
+    car, monitor = join(broker), join(broker)
+    monitor.subscribe("$aws/things/+/jobs/notify-next", 1)
+    report(broker, car.client_id, speed=0)
+    send_command(broker, car.client_id, "j", **guard)
+    assert b"jobDocument" in monitor.take().payload
+    assert broker.get(f"/v1/devices/{car.client_id}/commands/j")["state"] == "queued"
+    assert json.loads(take_commands(car).take().payload)["id"] == "j"
+
+
+def test_a_rejection_shows_no_tag_over_mqtt(broker, join) -> None:
+    car, reader = join(broker), join(broker)
+    reader.subscribe("$aws/events/jobExecution/tagged/+", 1)
+    broker.api("PATCH", f"/v1/devices/{car.client_id}/tags", {"tags": {"renter": "Kim"}})
+    send_command(broker, car.client_id, "tagged", guard={"condition": "tag('renter') = 'none'"})
+    assert "Kim" not in str(ask(car, "tagged/get")) + str(reader.take().payload)
+    assert "Kim" in await_command(broker, car.client_id, "tagged", "rejected")["result"]["reason"]
+
+
+@pytest.mark.parametrize("guard", GUARDS)
+def test_only_a_report_keeps_a_job_beyond_its_expiry(broker, join, guard) -> None:
+    car = join(broker)
+    report(broker, car.client_id, speed=0)
+    send_command(broker, car.client_id, "lost", expires_s=2, **guard)
+    assert "jobDocument" in ask(car, "start-next")["execution"]
+    send_command(broker, car.client_id, "clock", expires_s=2)
+    send_command(broker, car.client_id, "next")
+    await_command(broker, car.client_id, "clock", "expired")
+    assert "jobDocument" not in ask(car, "lost/get")["execution"]
+    assert ask(car, "start-next")["execution"]["jobId"] == "next"
+    assert "code" not in ask(car, "lost/update", status="IN_PROGRESS")
+    assert "jobDocument" in ask(car, "lost/get")["execution"]
+
+
+def test_a_withdrawn_job_without_a_guard_has_no_document(broker, join) -> None:
+    car = join(broker)
+    send_command(broker, car.client_id, "j")
+    assert broker.api("DELETE", f"/v1/devices/{car.client_id}/commands/j")[0] == 200
+    assert "jobDocument" not in ask(car, "j/get")["execution"]
