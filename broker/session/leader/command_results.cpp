@@ -1,6 +1,7 @@
 // broker/session/leader/command_results.cpp
 #include "broker/session/leader/command_results.hpp"
 
+#include "broker/session/command/late_result.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -43,6 +44,7 @@ std::optional<MeasurementTimes> CommandResults::times_of(const LaneState& lane,
       return std::nullopt;
     times = std::move(row.entries.front());
   }
+  if (const auto reported_at = late_result_time(command)) times.add(*reported_at);
   // A step without a result keeps the one before it.
   for (const storage::CommandStep& step : command.steps) {
     if (device_may_report(step.state)) times.add(step.at);

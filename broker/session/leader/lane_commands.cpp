@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/session/command/command_event.hpp"
+#include "broker/session/command/late_result.hpp"
 #include "broker/session/context/command_route.hpp"
 #include "broker/session/leader/command_quota.hpp"
 #include "broker/session/leader/device_event.hpp"
@@ -571,18 +572,20 @@ void LaneCommands::erase_result(LaneState& lane, const CommandRow& row, UnitDraf
 
 void LaneCommands::note_late_result(LaneState& lane, const CommandRow& row, CommandState state,
                                     BytesView result, UnitDraft& unit) {
-  const bool is_withdrawn =
-      state_of(row) == CommandState::cancelled || state_of(row) == CommandState::superseded;
-  if (!is_withdrawn || !has_ended(state) ||
+  if (!was_withdrawn(row) || !has_ended(state) ||
       row.steps[row.steps.size() - 2].state == CommandState::queued)
     return;
-  JsonObjectWriter outcome;
-  outcome.text("reason", "the device already had the command");
-  outcome.text("state", name(state));
-  if (!result.empty() && check_room(lane, row.device, row.id, result).empty())
-    outcome.raw("result", result);
-  Bytes late = outcome.finish();
-  if (late != row.result) replace_result(lane, row, std::move(late), unit);
+  const bool has_result = !result.empty() && check_room(lane, row.device, row.id, result).empty();
+  const auto outcome_at = [&](WallMillis time) {
+    JsonObjectWriter outcome;
+    outcome.number("reported_at", time);
+    outcome.text("reason", "the device already had the command");
+    outcome.text("state", name(state));
+    if (has_result) outcome.raw("result", result);
+    return outcome.finish();
+  };
+  const bool is_repeat = outcome_at(late_result_time(row).value_or(0)) == row.result;
+  if (!is_repeat) replace_result(lane, row, outcome_at(context_.wall), unit);
 }
 
 void LaneCommands::replace_result(LaneState& lane, CommandRow row, Bytes result, UnitDraft& unit) {
