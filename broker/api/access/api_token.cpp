@@ -8,6 +8,7 @@
 #include "broker/api/call/query_times.hpp"
 #include "broker/net/http/json_fields.hpp"
 #include "broker/text/ascii_case.hpp"
+#include "broker/text/date_alone.hpp"
 #include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"
 #include "storage/base/base64.hpp"
@@ -66,6 +67,10 @@ void read_time_limit(JsonFields& fields, ApiToken& token) {
   if (!from && !to) return;
   fields.require(from.has_value(), "to needs from");
   token.times = GrantedTimes{from.value_or(0), to.value_or(GrantedTimes::no_end)};
+  constexpr WallMillis day = 86'400'000;
+  const Json* const end = fields.find("to");
+  if (from == to && end != nullptr && end->is_string() && is_date_alone(end->get<Bytes>()))
+    token.times->to += day - 1;  // As in a query.
   fields.require(token.times->from <= token.times->to, "from must not be after to");
   fields.require(token.role == Role::viewer || !token.commands.empty(),
                  "from needs the role viewer, or the role commander with commands");

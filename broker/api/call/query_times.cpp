@@ -36,6 +36,9 @@ Result<QueryTimes> query_times(const Query& query) {
   if (!from) return from.error();
   if (!to) return to.error();
   if (*from > *to) return Error{Errc::invalid, "from must not be after to"};
+  constexpr WallMillis seconds_min = 1'000'000'000, seconds_max = 10'000'000'000;  // 2001 to 2286.
+  if (*to >= seconds_min && *to < seconds_max)
+    return Error{Errc::invalid, "from and to must be Unix milliseconds, not seconds"};
   constexpr WallMillis day = 86'400'000;
   const bool is_one_day = *from == *to && is_date_alone(text_parameter(query, "to"));
   return QueryTimes{*from, is_one_day ? *to + day - 1 : *to};
