@@ -75,6 +75,7 @@ AlertEvent trip_event(const OpenTrip& trip, BytesView device, WallMillis ended_a
   if (is_late) json.raw("late", "true");
   MeasurementTimes measured = trip.measured;
   measured.add({trip.started_at, ended_at});
+  if (trip.last && trip.last->at < trip.started_at) measured.add(trip.last->at);
   return {trip.name,     Bytes{device},       AlertEvent::Kind::trip, ended_at,
           json.finish(), std::move(measured), trip.started_at,        is_late};
 }

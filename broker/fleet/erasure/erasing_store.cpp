@@ -6,9 +6,14 @@
 namespace naru::broker {
 namespace {
 
-bool is_hidden_row(const LaneErasures& erasures, BytesView key, BytesView value) {
+// Returns what a reader gets in place of the stored value, or nothing if it gets that value.
+std::optional<Bytes> row_after_erasures(const LaneErasures& erasures, BytesView key,
+                                        BytesView value) {
   const auto place = storage::StreamRecordKey::parse(key);
-  return place && (is_blank_record(value) || erasures.blank(place->stream, place->offset, value));
+  if (!place) return std::nullopt;
+  std::optional<Bytes> row = erasures.blank(place->stream, place->offset, value);
+  if (is_blank_record(row ? BytesView{*row} : value)) return Bytes{};
+  return row;
 }
 
 class HidingIterator final : public storage::KvIterator {
@@ -20,14 +25,19 @@ class HidingIterator final : public storage::KvIterator {
   bool valid() const override { return rows_->valid(); }
   BytesView key() const override { return rows_->key(); }
   BytesView value() const override {
-    return is_hidden_row(*erasures_, key(), rows_->value()) ? BytesView{} : rows_->value();
+    if (!replacement_) replacement_ = row_after_erasures(*erasures_, key(), rows_->value());
+    return replacement_ ? BytesView{*replacement_} : rows_->value();
   }
-  void next() override { rows_->next(); }
+  void next() override {
+    replacement_.reset();
+    rows_->next();
+  }
   Result<void> status() const override { return rows_->status(); }
 
  private:
   const std::unique_ptr<storage::KvIterator> rows_;
   const std::shared_ptr<const LaneErasures> erasures_;
+  mutable std::optional<Bytes> replacement_;  // Of the current row.
 };
 
 }  // namespace
@@ -42,7 +52,9 @@ Result<std::optional<Bytes>> ErasingStore::get(storage::Family family, BytesView
   const auto erasures = erasures_at(family, key);
   auto found = inner_.get(family, key, reach);
   if (!erasures || !found) return found;
-  if (std::optional<Bytes>& row = *found; row && is_hidden_row(*erasures, key, *row)) row->clear();
+  if (std::optional<Bytes>& row = *found; row) {
+    if (auto replacement = row_after_erasures(*erasures, key, *row)) row = std::move(replacement);
+  }
   return found;
 }
 

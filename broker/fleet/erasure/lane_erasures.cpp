@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "broker/fleet/erasure/later_trip.hpp"
 #include "broker/mqtt/https_client_id.hpp"
 #include "broker/rules/stream_note.hpp"
 #include "broker/text/percent.hpp"
@@ -89,16 +90,24 @@ std::optional<Bytes> LaneErasures::blank(BytesView stream, std::uint64_t offset,
   storage::MessageView message;
   if (!record || record->note == blank_note || !storage::decode_message(record->message, message))
     return std::nullopt;
+  storage::MessageRef redacted;
   const auto is_erased_with = [&](BytesView device) {
     return std::ranges::any_of(
         std::ranges::equal_range(entries_, device, {}, erased_device), [&](const Entry& each) {
-          return is_of_device(each.erasure->scope, record->key, message) &&
-                 covers_position(*each.erasure, stream, offset, message.stamp.received_at);
+          if (!is_of_device(each.erasure->scope, record->key, message) ||
+              !covers_position(*each.erasure, stream, offset, message.stamp.received_at))
+            return false;
+          redacted = redact_later_trip(message, each.erasure->scope);
+          return !redacted;
         });
   };
   if (!is_erased_with(owner_of_record(record->key, message)) &&
-      !is_erased_with(mqtt::device_of_sender(message.sender)))
-    return std::nullopt;
+      !is_erased_with(mqtt::device_of_sender(message.sender))) {
+    if (!redacted || redacted->view().properties == message.properties) return std::nullopt;
+    return storage::encode_row(storage::StreamRow{
+        Bytes{record->key}, record->sequence, static_cast<std::uint8_t>(record->note),
+        Bytes{record->note_text}, storage::Message::encoded_of(redacted)});
+  }
   message.topic = message.properties = message.payload = "";
   return storage::encode_row(
       storage::StreamRow{Bytes{record->key}, record->sequence, blank_note,
