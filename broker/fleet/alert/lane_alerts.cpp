@@ -17,6 +17,24 @@ namespace {
 constexpr StoreMillis alert_tick_gap_max = 500;
 constexpr std::size_t alert_wakes_per_tick = 1'000;
 
+// `fix` is the position that the erasure has left in the state. Without one, the places that were
+// derived from it go too.
+void erase_places(DeviceWatch& watch, const std::optional<GeoPosition>& fix, WallMillis from,
+                  WallMillis to) {
+  const auto is_covered = [=](WallMillis at) { return from <= at && at <= to; };
+  std::erase_if(watch.alerts.visits, [&](const ZoneVisit& visit) {
+    const PendingCondition* const pending = watch.find_pending(visit.definition);
+    return !fix || fix->at <= to || (pending != nullptr && is_covered(pending->since));
+  });
+  for (Parking& each : watch.trips.parked) {
+    const bool is_confirmed =
+        fix && fix->at > to && !has_left(each, {0, true, fix->point(), 0, {}, {}});
+    if (each.place && (!fix || is_covered(each.place->at)))
+      each.place = is_confirmed ? fix : std::nullopt;
+    if (each.odometer && is_covered(each.odometer->at) && !is_confirmed) each.odometer.reset();
+  }
+}
+
 }  // namespace
 
 const AlertSet& LaneAlerts::definitions() const {
@@ -83,9 +101,7 @@ void LaneAlerts::erase_backlog(LaneState& lane, BytesView device, MeasurementTim
                                WatchDraft& draft, UnitDraft& unit) const {
   Backlog& backlog = load_backlog(lane, device, draft);
   std::vector<Gap>& gaps = backlog.row.gaps;
-  const auto is_erased = [&](const Gap& gap) {
-    return !gap.is_filling || gap_overlaps(gap, times.from, times.to);
-  };
+  const auto is_erased = [&](const Gap& gap) { return gap_overlaps(gap, times.from, times.to); };
   for (LateSample& each : rows_of(lane, device).take_waiting(backlog, unit)) {
     if (each.at >= times.from && each.at <= times.to) continue;
     if (std::ranges::any_of(
@@ -415,9 +431,7 @@ LaneAlerts::Erased LaneAlerts::erase_between(LaneState& lane, BytesView device, 
   DeviceWatch& watch = draft.watch;
   if (stores_details() && rows_.latest(lane, {DeviceRowKind::state, device}) != nullptr)
     erase_backlog(lane, device, {from, to}, draft, unit);
-  watch.alerts.visits.clear();
-  for (Parking& each : watch.trips.parked)
-    each = {each.name, {}, {}, each.was_cut, each.tags, each.seen_at, each.recorded_until};
+  erase_places(watch, load_state(lane, device).position(context_.wall), from, to);
   const auto overlaps = [&](const OpenTrip& trip) {
     return trip.started_at <= to && from <= context_.wall;
   };
@@ -427,7 +441,7 @@ LaneAlerts::Erased LaneAlerts::erase_between(LaneState& lane, BytesView device, 
   Erased erased{0, std::erase_if(watch.trips.open, overlaps)};
   for (OpenTrip& trip : watch.trips.open) {
     if (!trip.measured.overlaps(from, to)) continue;
-    if (trip.distance_mm == 0) trip.last.reset();
+    if (trip.distance_mm == 0 || (trip.last && trip.last->at <= to)) trip.last.reset();
     trip.start.reset();
     trip.measured = {};
     ++erased.trips;
