@@ -80,7 +80,6 @@ void LaneDeviceStates::write(Draft& draft, UnitDraft& unit) {
   ++draft.state.version;
   draft.state.updated_at = context_.wall;
   write_fitness(draft, unit);
-  write_fixes(draft, unit);
   rows_.put(draft.lane, {DeviceRowKind::state, draft.device}, storage::encode_row(draft.state),
             unit);
   write_watch(draft, unit);
@@ -93,6 +92,7 @@ void LaneDeviceStates::write(Draft& draft, UnitDraft& unit) {
 void LaneDeviceStates::write_fitness(const Draft& draft, UnitDraft& unit) {
   runs_.observe(draft.lane, draft.device, draft.state);
   fitness_.store(draft.lane, draft.device, draft.state.reported, unit);
+  write_fixes(draft, unit);  // Like fitness, they can change by a report that replaces no value.
 }
 
 void LaneDeviceStates::write_watch(Draft& draft, UnitDraft& unit) {
@@ -248,9 +248,11 @@ bool LaneDeviceStates::has_room(BytesView device) const {
 }
 
 void LaneDeviceStates::refuse_for_full_disk(const hop::StreamAppend& append) {
-  // A guard must not rely on the values that the message would have replaced.
-  if (context_.room.sessions) {
-    context_.notify(&DeviceEvents::flush);
+  // A guard must not rely on the values that the message would have replaced. Without room,
+  // that takes one write for each device.
+  context_.notify(&DeviceEvents::flush);
+  if (context_.room.sessions ||
+      std::ranges::any_of(open(append.key).state.reported.leaves(), &StateLeaf::is_fit)) {
     UnitDraft unit{context_.units};
     note_unmerged(append, 0, unit);
     unit.submit(false);

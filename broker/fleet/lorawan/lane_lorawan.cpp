@@ -72,10 +72,8 @@ bool LaneLorawan::serve(const hop::StreamAppend& append) {
 
 void LaneLorawan::on_event(const hop::StreamAppend& append, const ChirpstackTopic& topic) {
   // Outboxes would pile up for the rules while streams take nothing.
-  if (!context_.room.sessions || !context_.room.streams) {
-    ++context_.counters.refused_disk_full;
-    return context_.units.refuse(append.reply);
-  }
+  if (!context_.room.sessions || !context_.room.streams)
+    return states_.refuse_for_full_disk(append);
   LaneState& lane = context_.led(append.lane);
   const storage::MessageView& view = append.message.message->view();
   ChirpstackEvent event = parse_chirpstack_event(topic, view.payload, view.stamp.received_at);

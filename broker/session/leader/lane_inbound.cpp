@@ -52,6 +52,11 @@ void LaneOutboxes::on(hop::Receive& receive) {
   }
   if (!context_.room.sessions) {
     ++context_.counters.refused_disk_full;
+    storage::MessageView refused = receive.message.message->view();
+    refused.qos = 0;  // Nothing waits for the notice.
+    refused.user = lane.find_client(session->client_id)->row.identity;
+    publisher_.report_discarded(
+        refused, classify_topic(context_.settings, refused.topic, refused.sender), {}, {});
     return context_.to_front(receive.connection, failed);
   }
   if (!session->work.edit().receiving.insert(id).second) return;  // Its PUBREC is on the way.
