@@ -74,6 +74,11 @@ struct DeviceLogPage {
   Bytes entries;
 };
 
+Bytes with_search_warning(Bytes object, const SampleSearch& search) {
+  if (!search.warning->empty()) object.insert(1, R"("warnings":[")" + *search.warning + R"("],)");
+  return object;
+}
+
 Bytes left_out_json(const LeftOutSamples& left_out) {
   JsonObjectWriter json;
   json.number("samples", left_out.count);
@@ -146,7 +151,7 @@ Answer get_device_history(Call call) {
   const auto history = std::make_shared<SignalHistory>(*names, static_cast<std::size_t>(*points));
   search->take = [history](const TimedSample& sample) { history->add(sample); };
   auto searching =
-      search_samples(call.control, std::move(*search), Patience{call.request, device_scan_seconds});
+      search_samples(call.control, *search, Patience{call.request, device_scan_seconds});
   const Result<bool> is_complete = co_await std::move(searching);
   if (!is_complete) co_return refuse(is_complete.error());
   // On the reader thread, because thinning would stall shard 0.
@@ -155,7 +160,7 @@ Answer get_device_history(Call call) {
   };
   auto writing = ask_store<Bytes>(call.control, std::move(finish));
   Bytes body = co_await std::move(writing);
-  co_return HttpResponse{200, std::move(body), {}};
+  co_return HttpResponse{200, with_search_warning(std::move(body), *search), {}};
 }
 
 // GET /v1/devices/DEVICE/track?from=&to=&points=&format=&stream=&exhaustive=
@@ -175,7 +180,7 @@ Answer get_device_track(Call call) {
   const auto builder = std::make_shared<TrackBuilder>();
   search->take = [builder](const TimedSample& sample) { builder->add(sample); };
   auto searching =
-      search_samples(call.control, std::move(*search), Patience{call.request, device_scan_seconds});
+      search_samples(call.control, *search, Patience{call.request, device_scan_seconds});
   const Result<bool> is_complete = co_await std::move(searching);
   if (!is_complete) co_return refuse(is_complete.error());
   // The other formats could not say that a part is missing.
@@ -188,6 +193,7 @@ Answer get_device_track(Call call) {
   };
   auto writing = ask_store<Bytes>(call.control, std::move(finish));
   Bytes body = co_await std::move(writing);
+  if (format->name == "geojson") body = with_search_warning(std::move(body), *search);
   co_return HttpResponse{200, std::move(body), {}, Bytes{format->media_type}};
 }
 // NOLINTEND(performance-unnecessary-value-param)

@@ -5,10 +5,15 @@
 
 #include "broker/api/call/ask.hpp"
 #include "broker/fleet/history/sample_backlog_watch.hpp"
+#include "broker/mqtt/age_claim.hpp"
 #include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 namespace {
+
+constexpr BytesView undated_warning =
+    "some reports may be older than their times: their gateway had neither NTP nor a "
+    "connection in that boot";
 
 struct SampleSources {
   RuleSnapshot rules;
@@ -46,7 +51,11 @@ DeviceRecordVisitor sample_visitor(const SampleSearch& search, const RuleSnapsho
     const std::vector<TimedSample> samples = reader->read(row);
     if (samples.empty()) return true;
     for (const TimedSample& sample : samples) {
-      if (search.times.contains(sample.at)) search.take(sample);
+      if (!search.times.contains(sample.at)) continue;
+      search.take(sample);
+      if (!sample.is_device_time &&
+          mqtt::find_user_property(message.properties, mqtt::undated_property))
+        *search.warning = undated_warning;
     }
     watch->note(message.stamp.received_at, samples.front().at, samples.back().at);
     return search.is_exhaustive || !watch->has_caught_up();

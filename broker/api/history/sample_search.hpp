@@ -18,6 +18,8 @@ struct SampleSearch {
   QueryTimes times;
   bool is_exhaustive = false;                      // Set to read on after the device has caught up.
   std::function<void(const TimedSample&)> take{};  // Runs on the reader thread.
+  // Gets a text if a sample in the range may be dated late.
+  std::shared_ptr<Bytes> warning = std::make_shared<Bytes>();
 };
 
 // Returns false if the patience has ended before the search.
