@@ -163,6 +163,9 @@ std::vector<std::string> NodeStatus::own_warnings() const {
     add_loss("source " + each.name, each.counters.lost, "Kafka deleted them before they were read");
   }
   for (const BridgeFacts& each : bridges.facts()) {
+    if (each.state.starts_with("connection rejected") ||
+        each.state.find("certificate") != std::string::npos)
+      warnings.push_back("bridge " + each.name + " cannot connect: " + each.state);
     if (each.counters.dropped != 0)
       warnings.push_back("bridge " + each.name + " could not pass on " +
                          std::to_string(each.counters.dropped) +
