@@ -36,7 +36,8 @@ struct ClientQuery {
 struct ClientSurvey {
   // By client id: its connection, and whether it subscribes to its delta.
   std::map<Bytes, std::pair<std::uint64_t, bool>> clients;
-  std::set<Bytes> ready;  // The devices whose next command a client would take now.
+  std::set<Bytes> ready;    // The devices whose next command a client would take now.
+  std::uint64_t drops = 0;  // Since the start, of messages that may have been for a bridge.
 };
 
 struct CommandHandover {

@@ -62,6 +62,8 @@ struct BridgeSettings : BridgeTiming {
   std::function<mqtt::ReceiptAge(const mqtt::BridgeReceipt&)> age_of;
   // Takes a time that the remote broker has read after `asked_at`.
   std::function<void(Instant asked_at, WallMillis time)> on_remote_time;
+  // Call for each queued message that is sent. Returns its mqtt::after_property, or 0.
+  std::function<WallMillis(const mqtt::BridgeReceipt&)> date_floor;
   std::vector<Bytes> devices;   // Patterns of the local client ids that it attaches.
   bool relays_commands = true;  // Cleared in a cluster, where the clients can be on other nodes.
   Bytes node;                   // Our id, as broker/mqtt/bridge_path.hpp has it.

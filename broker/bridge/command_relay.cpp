@@ -46,7 +46,7 @@ void CommandRelay::on_connack(const mqtt::Connack& connack) {
   own_id_ = find_user_property(connack.user_properties, mqtt::id_property).value_or("");
 }
 
-void CommandRelay::begin(Instant now) {
+void CommandRelay::begin(Instant connected_at, Instant now) {
   const auto is_for_devices = [this](const TopicRule& rule) {
     const Bytes filter = rule.filter(Side::remote);
     return rule.leads_from(Side::remote) &&
@@ -57,21 +57,28 @@ void CommandRelay::begin(Instant now) {
       settings_.relays_commands && !own_id_.empty() &&
       (!settings_.devices.empty() || std::ranges::any_of(settings_.topics, is_for_devices));
   backlog_ = BacklogWatch{now};
+  connected_at_ = connected_at;
+  query_due_ = now;
+  reports_gaps_ = !own_id_.empty();
+  report_gap(now);
   if (!is_active_) return;
   for (Report& each : reports_) each.is_sent = false;
   on_time(now);
   if (own_id_.find_first_of("/+#") == Bytes::npos) send(mqtt::gateway_topic(own_id_, "attach"), {});
-  query_due_ = now;
 }
 
-void CommandRelay::send_clock(Duration since_connect) {
-  if (!is_active_ || own_id_.find_first_of("/+#") != Bytes::npos) return;
-  send(mqtt::gateway_topic(own_id_, "clock"), {}, mqtt::queued_property,
-       std::to_string(since_connect / Millis{1}));
+// A bridge's `clock` request marks a gap. It also dates a backlog although the CONNECT was slow.
+void CommandRelay::report_gap(Instant now) {
+  if (!reports_gaps_) return;
+  last_gap_ = now;
+  for (auto& [name, device] : devices_) device.request.was_behind = true;
+  const bool is_level = own_id_.find_first_of("/+#") == Bytes::npos;
+  send(mqtt::gateway_topic(is_level ? BytesView{own_id_} : "-", "clock"), {}, mqtt::queued_property,
+       std::to_string((now - connected_at_) / Millis{1}));
 }
 
 void CommandRelay::end() {
-  is_active_ = false;
+  is_active_ = reports_gaps_ = false;
   devices_.clear();
   attached_.clear();
 }
@@ -222,9 +229,10 @@ void CommandRelay::on_handed(const Bytes& device, const Bytes& id, bool is_ackno
 // ---- local clients -----------------------------------------------------------------------------
 
 std::optional<ClientQuery> CommandRelay::take_query(Instant now) {
-  if (!is_active_ || is_querying_ || now < query_due_) return std::nullopt;
+  if (!reports_gaps_ || is_querying_ || now < query_due_) return std::nullopt;
   is_querying_ = true;
   query_due_ = now + (devices_.empty() ? idle_query_interval : busy_query_interval);
+  if (!is_active_) return ClientQuery{};
   ClientQuery query{settings_.devices, {}};
   query.patterns.push_back(own_id_);
   std::map<Bytes, Bytes> expired;
@@ -239,6 +247,7 @@ std::optional<ClientQuery> CommandRelay::take_query(Instant now) {
 
 void CommandRelay::on_survey(ClientSurvey survey, Instant now) {
   is_querying_ = false;
+  if (std::exchange(drops_, survey.drops) != survey.drops) report_gap(now);
   if (!is_active_) return;
   for (const auto& [id, client] : attached_) {
     if (survey.clients.contains(id) || id == own_id_) continue;
@@ -300,10 +309,10 @@ void CommandRelay::on_time(Instant now) {
 }
 
 Instant CommandRelay::next_deadline() const {
-  if (!is_active_) return Instant::never();
+  if (!reports_gaps_) return Instant::never();
   Instant next = is_querying_ ? Instant::never() : query_due_;
   for (const Report& each : reports_) {
-    if (!each.is_sent) next = std::min(next, each.due);
+    if (is_active_ && !each.is_sent) next = std::min(next, each.due);
   }
   return next;
 }

@@ -6,7 +6,8 @@
 // A command that arrives unasked is only a notice, since it may have spent minutes in a stalled
 // link. When a local client is ready, the relay requests the command, which makes the remote broker
 // check it anew. Only a prompt answer is handed over. That needs no wall clock and no disk.
-// A command with a guard also waits until the remote broker has the backlog of reports.
+// A command with a guard also waits until the remote broker has the backlog of reports. That
+// broker trusts only the values since the last gap: a new connection, or any dropped message.
 //
 //   waiting --a client is ready--> requested --prompt answer--> handed --PUBACK--> reported
 //
@@ -29,10 +30,11 @@ class CommandRelay {
       : settings_(settings), output_(output) {}
 
   void on_connack(const mqtt::Connack& connack);
-  void begin(Instant now);  // Both connections are up.
+  void begin(Instant connected_at, Instant now);  // Both connections are up.
   void end();
-  // Lets the remote broker date a backlog although the CONNECT was slow. Call it after begin().
-  void send_clock(Duration since_connect);
+  // Tells the remote broker that reports up to now may be missing.
+  void report_gap(Instant now);
+  Instant last_gap() const { return last_gap_; }
   bool is_active() const { return is_active_; }
   BacklogWatch& backlog() { return backlog_; }
 
@@ -66,7 +68,7 @@ class CommandRelay {
   struct Request {
     Bytes tag, id;  // Empty if none is in flight.
     Instant sent_at;
-    bool was_behind = false;      // Whether there was a backlog at that time.
+    bool was_behind = false;      // Set by a backlog at that time, or a later gap.
     std::uint64_t publishes = 0;  // `publishes_` at that time.
   };
   struct Device {
@@ -96,8 +98,11 @@ class CommandRelay {
 
   const BridgeSettings& settings_;
   Bytes& output_;
-  Bytes prefix_, own_id_;   // As the remote broker has granted them; own_id_ is empty otherwise.
-  bool is_active_ = false;  // Set while it relays for a bridge that has devices or commands.
+  Bytes prefix_, own_id_;      // As the remote broker has granted them; own_id_ is empty otherwise.
+  bool is_active_ = false;     // Set while it relays for a bridge that has devices or commands.
+  bool reports_gaps_ = false;  // Set while it is connected to a broker that understands them.
+  Instant connected_at_, last_gap_;
+  std::uint64_t drops_ = 0;  // Of the last survey.
   BacklogWatch backlog_;
   std::map<Bytes, Device> devices_;
   std::set<Bytes> handed_;  // The devices whose client has not acknowledged its command yet.

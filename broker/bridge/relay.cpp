@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "broker/mqtt/age_claim.hpp"
+#include "broker/mqtt/bridge_marks.hpp"
 #include "broker/mqtt/bridge_path.hpp"
 #include "broker/mqtt/bridge_receipt.hpp"
 #include "broker/mqtt/encoder.hpp"
@@ -93,9 +94,7 @@ void Relay::end(Side side) {
 void Relay::begin_relaying(Instant now, bool has_old_filters) {
   repeats_retained_ =
       has_old_filters && session_present(Side::local) && session_present(Side::remote);
-  last_publish_before_ = last_publish_at_;
-  commands_.begin(now);
-  commands_.send_clock(now - connected_at_);
+  commands_.begin(connected_at_, now);
   for (const Side side : {Side::local, Side::remote}) {
     Leg& it = leg(side);
     if (it.session_present) continue;
@@ -164,7 +163,6 @@ Bytes Relay::on_publish(Side from, const mqtt::Frame& frame, Instant now) {
     if (from == Side::remote || !send_drop_notice(publish, *topic, frame))
       drop(from, publish, too_large_for(other(from)));
   } else if (from == Side::local) {
-    last_publish_at_ = now;
     commands_.on_sent(*topic, publish.payload);
     if (it.open.contains(publish.packet_id))
       keep_until_answered(publish.packet_id, frame,
@@ -239,26 +237,32 @@ Bytes Relay::send_parked(Side from) {
 void Relay::add_timing(const mqtt::Publish& publish, bool is_granted, Bytes& properties) const {
   const auto receipt = mqtt::BridgeReceipt::find(publish.properties);
   mqtt::erase_user_property(properties, mqtt::BridgeReceipt::property);
-  if (is_granted) mqtt::erase_user_property(properties, mqtt::queued_property);
+  if (is_granted) {
+    mqtt::erase_user_property(properties, mqtt::queued_property);
+    mqtt::erase_user_property(properties, mqtt::after_property);
+  }
   if (receipt.received_at == 0) return;
   const auto [age, latest_date, is_undated] = settings_.age_of(receipt);
-  if (latest_date != 0) mqtt::limit_date(properties, latest_date);
+  const WallMillis floor = is_granted && settings_.date_floor ? settings_.date_floor(receipt) : 0;
+  if (latest_date != 0) mqtt::limit_date(properties, std::max(latest_date, floor));
   if (is_undated) mqtt::append_user_property(properties, mqtt::undated_property, "1");
-  if (age >= mqtt::live_age_ms || is_undated || receipt.is_of_earlier_run || receipt.is_indirect)
+  const bool precedes_gap = is_granted && Millis{age} > now_ - commands_.last_gap();
+  if (age >= mqtt::live_age_ms || is_undated || receipt.is_of_earlier_run || receipt.is_indirect ||
+      precedes_gap)
     mqtt::mark_not_live(properties);
-  if (is_granted && !receipt.is_retained_copy) {
-    const std::int64_t queued_at =
-        (now_ - connected_at_) / Millis{1} - static_cast<std::int64_t>(age);
-    return mqtt::append_user_property(properties, mqtt::queued_property, std::to_string(queued_at));
-  }
-  mqtt::add_age(properties, age);
-  // QoS 0 is not queued, so the copy is the only way for what was published during the outage.
-  constexpr Millis rounding{2};
-  const bool was_sent =
-      publish.qos != Qos::at_most_once || receipt.is_of_earlier_run ||
-      (last_publish_before_ && Millis{age} + rounding >= now_ - *last_publish_before_);
-  if (is_granted && repeats_retained_ && was_sent)
-    mqtt::append_user_property(properties, mqtt::repeat_property, "1");
+  if (is_granted && publish.retain &&
+      !mqtt::find_user_property(properties, mqtt::retained_id_property))
+    mqtt::append_user_property(properties, mqtt::retained_id_property,
+                               std::to_string(receipt.received_at));
+  // After a failed attempt, the remote broker can retain a copy that its rules have not stored.
+  if (!is_granted || (receipt.is_retained_copy && (!repeats_retained_ || publish.dup)))
+    return mqtt::add_age(properties, age);
+  if (receipt.is_retained_copy) mqtt::append_user_property(properties, mqtt::repeat_property, "1");
+  const std::int64_t queued_at =
+      (now_ - connected_at_) / Millis{1} - static_cast<std::int64_t>(age);
+  mqtt::append_user_property(properties, mqtt::queued_property, std::to_string(queued_at));
+  if (floor != 0)
+    mqtt::append_user_property(properties, mqtt::after_property, std::to_string(floor));
 }
 
 // What passes on, and where it has been.
@@ -306,6 +310,7 @@ std::optional<BytesView> Relay::carry(Side from, const mqtt::Publish& publish, c
 }
 
 void Relay::drop(Side from, const mqtt::Publish& publish, BytesView why) {
+  if (from == Side::local) commands_.report_gap(now_);
   if (mqtt::is_drop_notice(publish.properties, publish.payload)) return answer(from, publish);
   ++counters_.dropped;
   drop_ = "a message on topic " + Bytes{publish.topic} + " from " + Bytes{name_of(from)} + ": " +

@@ -145,9 +145,7 @@ class Relay {
   SendPace pace_;  // Of those. It applies only where commands and replies must get ahead.
   std::vector<Undeliverable> undeliverable_;
   Instant now_, connected_at_;
-  // When the last local publish was sent on this connection, and on the one before.
-  std::optional<Instant> last_publish_at_, last_publish_before_;
-  bool repeats_retained_ = false;  // Set if each retained message has passed through the queue.
+  bool repeats_retained_ = false;  // Set if the remote broker may have the retained messages.
   RelayCounters counters_;
   Bytes drop_;
   Bytes scratch_;  // Properties of the publish that was carried last.

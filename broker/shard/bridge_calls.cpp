@@ -85,6 +85,11 @@ storage::MessageView view_of_bridged(ShardCore& core, const BridgeMessage& messa
 }  // namespace
 
 void survey_clients(ShardCore& core, const ClientQuery& query, ClientSurvey& survey) {
+  const ShardCounters& all = core.counters();
+  survey.drops += all.dropped_queue_full - core.lanes().parts().queues.dropped_for_clients() +
+                  all.dropped_expired + all.dropped_slow + all.dropped_lost +
+                  all.dropped_node_slow + all.denied_publishes + all.refused_disk_full;
+  if (query.patterns.empty()) return;
   for (const auto& c : core.front().connections()) {
     const auto matches = [&](const Bytes& pattern) {
       return matches_device(pattern, c->client_id);

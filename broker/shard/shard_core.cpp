@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/session/context/planted_fault.hpp"
+#include "broker/session/context/retained_repeat.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/session/hop/joined_report.hpp"
 #include "broker/session/hop/live_batch.hpp"
@@ -275,7 +276,12 @@ void ShardCore::on(hop::RoutesAdded& added) {
 }
 
 void ShardCore::on(hop::Forward& forward) {
-  if (is_missed_report(forward)) {
+  if (forward.from_kind == Route::Kind::rule) {
+    const storage::MessageView& copy = forward.message.message->view();
+    const auto* const held = lanes_.parts().retained.index().find(copy.topic);
+    if (held != nullptr && held->message && is_repeat_of(copy, held->message->view()))
+      return lanes_.context().units.accept(forward.reply);
+  } else if (is_missed_report(forward)) {
     const auto report = read_missed_report(forward.message.message->view().payload);
     if (report) front_->missed_subscribers().on(*report);
   }

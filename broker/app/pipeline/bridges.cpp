@@ -10,6 +10,7 @@
 #include <boost/asio/post.hpp>
 
 #include "broker/app/access/listeners.hpp"
+#include "broker/app/pipeline/date_floors.hpp"
 #include "broker/app/store/node_clock.hpp"
 #include "broker/app/store/node_store.hpp"
 #include "broker/mqtt/bridge_path.hpp"
@@ -117,6 +118,23 @@ mqtt::ReceiptAge age_of_receipt(const mqtt::BridgeReceipt& receipt, const BootLo
           receipt.incarnation != 0 || receipt.received_at > wall + member_offset_max};
 }
 
+void connect_clocks(BridgeSettings& settings, const NodeStore& store, const NodeClock& clock,
+                    const std::string& floors_path) {
+  const auto floors = std::make_shared<DateFloors>(floors_path, store.node.incarnation);
+  settings.age_of = [&store, &clock](const mqtt::BridgeReceipt& receipt) {
+    return age_of_receipt(receipt, store.boots, clock);
+  };
+  settings.on_remote_time = [&store, &clock, floors](Instant asked_at, WallMillis time) {
+    const auto waited = static_cast<WallMillis>((clock.now() - asked_at) / Millis{1});
+    store.boots.date_boot(clock.store_now(), time + waited);
+    floors->on_connected(clock.store_now() - waited, time);
+  };
+  settings.date_floor = [&clock, floors,
+                         age_of = settings.age_of](const mqtt::BridgeReceipt& receipt) {
+    return floors->on_sent(receipt, age_of(receipt), clock.store_now());
+  };
+}
+
 std::vector<Bytes> local_filters(const BridgeSettings& settings) {
   std::vector<Bytes> filters;
   for (const TopicRule& rule : settings.topics) {
@@ -216,13 +234,8 @@ Result<void> Bridges::start(const Config& config, const NodeStore& store, const 
     if (!faults.empty()) return Error{Errc::invalid, faults.front()};
     const Rng rng{std::uint64_t{device()} << 32 | device()};
     BridgeSettings settings = settings_of(config, one, store.node.node, store.bridge_remains[i]);
-    settings.age_of = [&store, &clock](const mqtt::BridgeReceipt& receipt) {
-      return age_of_receipt(receipt, store.boots, clock);
-    };
-    settings.on_remote_time = [&store, &clock](Instant asked_at, WallMillis time) {
-      const auto waited = static_cast<WallMillis>((clock.now() - asked_at) / Millis{1});
-      store.boots.date_boot(clock.store_now(), time + waited);
-    };
+    connect_clocks(settings, store, clock,
+                   config.persistence_location + "/bridge-dates-" + std::to_string(i));
     // Another node may make the session, and has then sent the retained messages of its filters.
     if (is_in_cluster && settings.kept_filters.empty())
       settings.kept_filters = local_filters(settings);

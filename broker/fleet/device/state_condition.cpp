@@ -58,8 +58,8 @@ struct Freshness {
   Bytes check(WallMillis at, bool is_unfit) const {
     if (is_unfit) {
       return " is not known: a later report was not merged, its report has waited or was resent, "
-             "or the device's "
-             "clock is wrong";
+             "its bridge has since reconnected or dropped a message, or the device's clock is "
+             "wrong";
     }
     if (at > now + clock_tolerance) return " is not known: its time is ahead of this node's clock";
     if (at < connected_at) return " was measured before the device last connected";

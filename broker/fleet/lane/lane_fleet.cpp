@@ -11,13 +11,26 @@ namespace naru::broker {
 
 namespace {
 
-enum class DeviceRequest : std::uint8_t { get, update, delta, of_protocol };
+enum class DeviceRequest : std::uint8_t { get, update, delta, gap, of_protocol };
 
 DeviceRequest request_in(const hop::StreamAppend& append) {
+  if (append.message.message->view().topic.starts_with("$gateway/")) return DeviceRequest::gap;
   const auto topic = parse_state_topic(append.message.message->view().topic);
   if (!topic) return DeviceRequest::of_protocol;
   if (topic->operation == "get") return DeviceRequest::get;
   return topic->operation == "delta" ? DeviceRequest::delta : DeviceRequest::update;
+}
+
+// See session/front/report_gaps.hpp.
+void apply_gap(LaneContext& context, LaneDeviceStates& states, const hop::StreamAppend& gap) {
+  LaneDeviceStates::Draft draft = states.open(gap.key);
+  if (draft.state.version == 0) return;
+  const WallMillis at = gap.message.message->view().stamp.received_at;
+  draft.state.reported.note_unmerged(at, true);
+  states.runs().note_missed(draft.device, at);
+  UnitDraft unit{context.units};
+  states.write_fitness(draft, unit);
+  unit.submit(false);
 }
 
 }  // namespace
@@ -63,6 +76,7 @@ void LaneFleet::on(hop::StreamAppend& append) {
     case DeviceRequest::get: return states_.on_get(append);
     case DeviceRequest::update: return states_.on_update(append);
     case DeviceRequest::delta: return context_.notify(&DeviceEvents::on_resumed, append.key);
+    case DeviceRequest::gap: return apply_gap(context_, states_, append);
     case DeviceRequest::of_protocol: break;
   }
   for (DeviceProtocol* const protocol : all_) {

@@ -172,6 +172,7 @@ struct GatewayState {
   Bytes bridge_node;        // Set for a Naru bridge that has asked for the gateway protocol.
   bool is_granted = false;  // Set if its CONNACK has granted that.
   MessageDates dates;
+  WallMillis last_gap = 0;  // Of a bridge: its reports up to this time may be incomplete.
 
   // A command from one of this broker's bridges that awaits the client's PUBACK.
   mqtt::PacketId handed_id = 0;

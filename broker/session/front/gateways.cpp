@@ -6,6 +6,7 @@
 #include "broker/mqtt/gateway_protocol.hpp"
 #include "broker/session/context/command_topic.hpp"
 #include "broker/session/front/connection_values.hpp"
+#include "broker/session/front/report_gaps.hpp"
 #include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"
 #include "storage/base/limits.hpp"
@@ -40,6 +41,7 @@ Bytes permission_fault(const ShardSettings& settings, const Connection& c, Bytes
 
 // A device gets its own commands only through a subscription, which was authorized.
 bool needs_permission(const Connection& c, const mqtt::GatewayRequest& request) {
+  if (request.kind == mqtt::GatewayRequest::Kind::clock && c.is_gateway_bridge()) return false;
   return request.device != c.client_id || c.access.is_claim() ||
          request.kind == mqtt::GatewayRequest::Kind::delivered;
 }
@@ -119,6 +121,7 @@ ReasonCode Gateways::on_request(Connection& c, const mqtt::Publish& publish) {
                                                            : ReasonCode::not_authorized;
   if (request.kind == Kind::clock) {
     c.as_gateway().dates.compare_clocks(publish.properties, context_.now);
+    note_gap(context_, c);
     return ReasonCode::success;
   }
   const auto tag = mqtt::find_user_property(publish.properties, mqtt::request_property);
@@ -157,6 +160,7 @@ ReasonCode Gateways::pass_to_lane(Connection& c, const mqtt::GatewayRequest& req
   } else if (!is_one_level(publish.payload)) {
     return deny(ReasonCode::payload_format_invalid, "the payload must be the id of a command");
   } else if (request.kind == Kind::get) {
+    if (speaks_for(c, device)) send_last_gap(context_, c, device);
     to_lane_of(device).emplace_back(hop::CommandRequest{
         c.id, device, pending, Bytes{publish.payload}, Bytes{tag.value_or("")}});
   } else {
@@ -303,7 +307,11 @@ void Gateways::stamp(Connection& c, storage::MessageView& view) {
   if (!c.handshake.is_bridge && !c.peer.own_bridge)
     mqtt::erase_user_property(properties_, mqtt::via_property);
   if (c.is_gateway_bridge()) mqtt::append_passage(properties_, c.gateway->bridge_node);
-  if (knows_clock) c.gateway->dates.add_wait(properties_, view.qos != 0, context_.now);
+  if (knows_clock) {
+    const bool is_copy =
+        mqtt::find_user_property(view.properties, mqtt::repeat_property).has_value();
+    c.gateway->dates.add_wait(properties_, view.qos != 0 && !is_copy, context_.now, context_.wall);
+  }
   const std::optional<std::uint64_t> age = mqtt::claimed_age(properties_);
   if (age && *age < context_.wall && may_date(c, view.topic)) {
     const WallMillis date =

@@ -16,6 +16,7 @@
 #include "broker/session/front/mount_point.hpp"
 #include "broker/session/front/name_ownership.hpp"
 #include "broker/session/front/negotiation.hpp"
+#include "broker/session/front/report_gaps.hpp"
 #include "broker/session/front/will.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/limits.hpp"
@@ -298,6 +299,7 @@ void Handshake::attach(Connection& c, const mqtt::Connect& connect) {
   const bool has_leader = settings.leader_of(c.lane) != nowhere;
   const bool may_wait = settings.cluster.is_replicated && !needs_no_leader(c);
   if (!has_leader && !may_wait) return attach_without_leader(c);
+  note_gap(context_, c);
   hop::Attach request = attach_of(c);
   if (connect.will) {
     request.will = encode_will(c, *connect.will, publisher_.next_origin(), context_.wall);

@@ -12,6 +12,7 @@
 #include "broker/session/front/device_access.hpp"
 #include "broker/session/front/forwarded_properties.hpp"
 #include "broker/session/front/mount_point.hpp"
+#include "broker/session/front/report_gaps.hpp"
 
 namespace naru::broker {
 
@@ -66,7 +67,11 @@ bool Inbound::on_publish(Connection& c, const mqtt::Frame& frame) {
   if (read_gate_.defers_publish(c, p.topic, p.qos, is_stored)) return false;
   ++context_.counters.publishes_in;
   context_.counters.payload_bytes_in += p.payload.size();
-  if (permit(c, p, has_bad_delay)) accept(c, p, delay_s);
+  if (permit(c, p, has_bad_delay)) {
+    accept(c, p, delay_s);
+  } else {
+    note_gap(context_, c);
+  }
   return true;
 }
 

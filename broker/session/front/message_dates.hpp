@@ -27,7 +27,7 @@ class MessageDates {
 
   // Replaces mqtt::queued_property by a claim of age. `is_queued` is set for QoS 1 and
   // 2, which leave the client in order. REQUIRES: knows_clock().
-  void add_wait(Bytes& properties, bool is_queued, Instant now);
+  void add_wait(Bytes& properties, bool is_queued, Instant now, WallMillis wall);
   // Call one of these for each message. The first corrects the rounding of a date.
   WallMillis next_date(WallMillis date);
   void note_live(WallMillis arrival) { last_date_ = arrival; }

@@ -49,6 +49,13 @@ bool LaneQueues::over_limit(const Session& session, const MessageView& view) con
   return many || large;
 }
 
+void LaneQueues::count_overflow(const Session& session) {
+  ++context_.counters.dropped_queue_full;
+  if (!session.group &&
+      std::ranges::count(context_.settings.bridge_clients, session.client_id) == 0)
+    ++dropped_for_clients_;
+}
+
 void LaneQueues::drop_oldest(LaneState& lane, Session& session) {
   const ShardSettings& settings = context_.settings;
   SessionQueue& queue = session.queue;
@@ -71,7 +78,7 @@ void LaneQueues::drop_oldest(LaneState& lane, Session& session) {
       queue_drop_notice(context_, lane, session, message->view(), number);
     }
     if (queue.drop_oldest_waiting() == 0) return;
-    if (!is_notice) ++context_.counters.dropped_queue_full;
+    if (!is_notice) count_overflow(session);
   }
 }
 
@@ -114,7 +121,7 @@ bool LaneQueues::enqueue_one(LaneState& lane, const Delivery& delivery, const Me
       !takes_drop_notices(context_.settings, *session))
     return false;
   if (!lent && over_limit(*session, view)) {
-    ++context_.counters.dropped_queue_full;
+    count_overflow(*session);
     return false;
   }
   const bool reuse = context_.settings.planted == PlantedFault::reuse_packet_id;

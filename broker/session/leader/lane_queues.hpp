@@ -52,6 +52,8 @@ class LaneQueues {
   void cursor_failed(LaneState& lane, SessionNumber number);
   void retry();
   void load(const Arrived& arrived) { note_arrival(arrived.origin, arrived.lane); }
+  // Returns the part of dropped_queue_full that is known not to concern a bridge.
+  std::uint64_t dropped_for_clients() const { return dropped_for_clients_; }
 
  private:
   void note_arrival(const storage::Origin& origin, LaneId lane) {
@@ -59,6 +61,7 @@ class LaneQueues {
   }
   bool is_repeated(LaneState& lane, const hop::PublishTo& publish);
   bool over_limit(const Session& session, const storage::MessageView& view) const;
+  void count_overflow(const Session& session);
   void drop_oldest(LaneState& lane, Session& session);
   // Queues notices for the bridges that a limit keeps the message from. `unit` will follow them.
   void notify_full_bridges(const hop::PublishTo& publish, UnitDraft& unit);
@@ -85,6 +88,7 @@ class LaneQueues {
   // It comes again where that node could not hear that it is on disk, and then only to the lanes
   // that lack it. Of this run Publisher knows.
   RecentMap<std::pair<storage::Origin, std::uint64_t>, bool> arrived_{32'768};
+  std::uint64_t dropped_for_clients_ = 0;
   bool has_stopped_ = false;  // Set by stop_sending(), and never cleared.
 };
 

@@ -9,6 +9,7 @@
 #include "broker/mqtt/types.hpp"
 #include "broker/mqtt/user_properties.hpp"
 #include "broker/session/context/device_names.hpp"
+#include "broker/session/context/retained_repeat.hpp"
 #include "broker/session/hop/live_batch.hpp"
 #include "broker/session/hop/subscription_options.hpp"
 #include "broker/session/publish/direct_router.hpp"
@@ -293,9 +294,6 @@ Publisher::Outcome Publisher::publish(const MessageView& view, const TopicClass&
                                       const Waiter& waiter, LiveSink& live) {
   match(view.topic);
   if (topic.skips_subscribers()) matches_.routes.clear();
-  if (view.retain && mqtt::find_user_property(view.properties, mqtt::repeat_property))
-    std::erase_if(matches_.routes,
-                  [](const Route& each) { return each.kind == Route::Kind::rule; });
   if (topic.is_appended()) appended_ = &topic;
   const bool matched = !matches_.routes.empty() || command_reply_ || topic.is_appended();
   if (!matched) ++counters_.no_match;
@@ -357,6 +355,19 @@ bool Publisher::hand_on(const MessageView& view, MessageRef kept, const Route& f
   if (!kept) kept = storage::Message::make(view);
   const Repeat repeat = repeat_of(attempt);
   const ReplyTo reply{settings_.place(), open_.next_number(), {from.place, from.owner}, 0};
+  if (retains && !rule_hits_.empty() && goes_live(attempt) &&
+      mqtt::find_user_property(view.properties, mqtt::repeat_property)) {
+    rule_hits_.clear();
+    hop::Forward for_rules;
+    for_rules.message = Carried{with_user_as_mark(view, view.user)};
+    for_rules.from_kind = Route::Kind::rule;
+    if (view.qos != 0) {
+      for_rules.reply = {reply.place, reply.number, {}, 0};
+      ++open.parts;
+    }
+    output_.hops[place_of(settings_.cluster.member, shard_of_topic(view.topic))].emplace_back(
+        std::move(for_rules));
+  }
   send(view, kept, repeat, retains, reply, open);
   if (std::exchange(remote_.has_queues, false))
     router_->send_to_queues(kept, from, attempt, reply, open);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/session/context/planted_fault.hpp"
+#include "broker/session/context/retained_repeat.hpp"
 #include "broker/session/publish/publisher.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
@@ -100,7 +101,11 @@ void Publisher::on(hop::Forward& forward, LiveSink& live) {
   const bool goes_on = forward.live && forward.repeat != Repeat::none;
   if (is_refused && !goes_on) return open_.answer(forward.reply, true);
   MessageRef kept = forward.message.message;
-  const MessageView& view = kept->view();
+  MessageView view = kept->view();
+  if (forward.from_kind == Route::Kind::rule) {
+    view.user = mqtt::find_user_property(view.properties, mqtt::repeat_property).value_or("");
+    kept = with_user_as_mark(view, {});
+  }
   if (is_refused) {
     forward.lanes.clear();
     open_.answer(std::exchange(forward.reply, {}), true);
@@ -119,6 +124,7 @@ void Publisher::on(hop::Forward& forward, LiveSink& live) {
     switch (route.kind) {
       case Route::Kind::connection: return !forward.live;
       case Route::Kind::session: return !std::ranges::binary_search(forward.lanes, route.place);
+      case Route::Kind::rule: return forward.from_kind != Route::Kind::rule;
       default: return true;
     }
   });

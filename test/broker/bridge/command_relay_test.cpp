@@ -14,7 +14,7 @@ TEST_CASE("Only a prompt answer to the latest request is handed over", "[bridge]
   mqtt::append_user_property(grant, mqtt::id_property, "car");
   relay.on_connack({.user_properties = mqtt::UserProperties{grant}});
   Instant now{Seconds{1'000}};
-  relay.begin(now);
+  relay.begin(now, now);
   const auto receive = [&](BytesView tag) {
     Bytes properties;
     if (!tag.empty()) mqtt::append_user_property(properties, mqtt::request_property, tag);
@@ -38,7 +38,7 @@ TEST_CASE("Only a prompt answer to the latest request is handed over", "[bridge]
   output.clear();
   relay.on_handed("car", "c", true, now);
   CHECK(output.empty());
-  relay.begin(now + Seconds{3'600});
+  relay.begin(now, now + Seconds{3'600});
   CHECK(output.find("$gateway/car/delivered") < output.find("$gateway/car/attach"));
 }
 

@@ -486,6 +486,8 @@ def test_the_centre_dates_the_boots_of_a_pi_without_ntp(start_broker, start_pi, 
     dated, undated = (str(reader.take(30).properties) for _ in range(2))
     assert abs(int(re.search(r"naru-time\D+(\d+)", dated)[1]) / 1000 - time.time()) < 900
     assert "naru-undated" in undated and "naru-undated" not in dated
+    await_speeds(centre, 2)
+    assert "older than their times" in centre.get("/v1/devices/car1/history")["warnings"][0]
 
 
 @pytest.mark.parametrize(
@@ -532,3 +534,87 @@ def test_a_guarded_command_crosses_a_slow_link_while_reports_flow(centre, link, 
         return let_quiet(program)
 
     wait_until(has_command, 30)
+
+
+@pytest.mark.parametrize("loss", ["outage", "centre's ACL", "clean session"])
+def test_a_guard_needs_a_value_since_the_last_gap(centre, link, start_pi, join, tmp_path, loss):
+    device, topic = "car1-door", "vehicles/car1-door/telemetry"
+    lines = LINES + "local_cleansession true" * (loss == "clean session")
+    pi = start_pi(link.port, lines, "message_size_limit 500")
+    wait_until(lambda: centre.get("/v1/devices/car1")["connected"])
+    report(centre, device, speed=0)
+    if loss == "outage":
+        link.uplink.clear()
+        sensor = join(pi.restart())
+        sensor.publish(topic, b'{"speed": 50}', 0)
+        sensor.publish("other", b"", 1)
+        link.uplink.set()
+    elif loss == "centre's ACL":
+        (tmp_path / "acl").write_text(ACL.replace("readwrite vehicles", "read vehicles"))
+        naru(centre, "config", "reload")
+        join(pi).publish(topic, b'{"speed": 50}', 0)
+        wait_until(lambda: centre.counter("denied_publishes"))
+    else:
+        join(pi).publish(topic, b'{"speed": 50}' + b" " * 500, 1)
+    program = take_commands(join(pi, V5, device))
+    send_command(centre, device, "stale", guard=STOPPED)
+    await_command(centre, device, "stale", "rejected")
+    report(centre, device, speed=0)
+    send_command(centre, device, "fresh", guard=STOPPED)
+    assert program.take(30).topic.endswith("/fresh")
+
+
+@pytest.mark.parametrize("qos", [0, 1])
+def test_a_retained_report_that_was_lost_reaches_the_rules(centre, link, start_pi, join, qos):
+    pi = start_pi(link.port, settings="max_queued_messages 1")
+    link.uplink.clear()
+    sensor = join(pi.restart())
+    sensor.publish("vehicles/car1/telemetry", b'{"speed": 0}', 1, True)
+    sensor.publish("vehicles/car1/telemetry", b'{"speed": 50}', qos, True)
+    sensor.publish("other", b"x", 1, True)
+    pi.restart()
+    link.uplink.set()
+    wait_until(lambda: await_speeds(centre, 2)[1] == 50)
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+def test_a_faster_connection_keeps_the_order_of_reports(centre, link, pi, join, restarts):
+    link.rate = 2000  # The first report is live and late; the second does not get through.
+    sensor = join(pi)
+    sensor.publish("vehicles/car1/telemetry", b'{"speed": 0}' + b" " * 1000, 1)
+    let_pass(0.1)
+    sensor.publish("vehicles/car1/telemetry", b'{"speed": 50}' + b" " * 100_000, 1)
+    await_speeds(centre, 1)
+    if restarts:
+        pi.kill9()
+    link.cut()
+    link.rate = None
+    if restarts:
+        pi.start()
+    wait_until(lambda: pi.session("local.car1")["queued"] == 0, 30)
+    points, speed = await_speeds(centre, 2)
+    assert (points[-1][1], speed) == (50, 50)
+
+
+@pytest.mark.parametrize("qos", [1, 2])
+def test_a_report_that_a_full_disk_refuses_fails_guards(servers, join, qos):
+    servers.append(broker := Server("write_buffer 2M", DEFAULT_SECTIONS + STATE_RULE))
+    with contextlib.closing(SmallDisk(broker)) as disk:
+        car = take_commands(join(broker.start(), V5, "car1", **keep(V5)))
+        report(broker, "car1", speed=0)
+        disk.fill(96)
+        await_problem(broker, "disk")
+        wait_until(lambda: broker.api("PATCH", "/v1/devices/van/state", {"reported": {}})[0] > 500)
+        car.publish("vehicles/car1/telemetry", b'{"speed": 50}', qos)
+        wait_until(lambda: broker.counter("unmerged_reports") == 1)
+        disk.empty()
+        take_commands(join(broker.restart(), V5, "car1"))
+        send_command(broker, "car1", "c", guard=STOPPED)
+        await_command(broker, "car1", "c", "rejected")
+
+
+def test_a_refused_bridge_is_a_warning(start_broker, servers):
+    port = start_broker("allow_anonymous false").port
+    servers.append(pi := Server("", f"connection centre\naddress 127.0.0.1:{port}\ntopic a out"))
+    pi.start()
+    wait_until(lambda: "cannot connect: connection rejected" in str(pi.status()["warnings"]))

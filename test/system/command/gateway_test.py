@@ -168,12 +168,13 @@ def test_only_a_gateway_dates_history_back(centre, join, user, hours):
     await_command(centre, "car", "c", "rejected")
 
 
-@pytest.mark.parametrize(("user", "speeds"), [("hub", [2]), ("other", [1, 2])])
+@pytest.mark.parametrize(("user", "speeds"), [("hub", [1, 2]), ("other", [1, 1, 2])])
 def test_only_a_gateway_keeps_a_repeat_from_the_rules(centre, join, user, speeds):
     hello = [("user_property", each) for each in (("naru-bridge", "0" * 16), ("naru-commands", ""))]
     bridge = join(centre, V5, "pi", username=user, properties=hello)
     repeat = [("user_property", ("naru-repeat", "1"))]
-    bridge.publish("vehicles/car/telemetry", b'{"speed": 1}', 1, True, repeat)
+    for _ in range(2):  # The first is no repeat for this broker.
+        bridge.publish("vehicles/car/telemetry", b'{"speed": 1}', 1, True, repeat)
     bridge.publish("vehicles/car/telemetry", b'{"speed": 2}', 1)
     assert [json.loads(each["payload"])["speed"] for each in centre.records("telemetry")] == speeds
 

@@ -47,6 +47,10 @@ class MobileLink:
                     target.sendall(data)
         end(source, target)
 
+    def cut(self):
+        """Ends the present connections, and loses what a stall holds."""
+        end(*self.sockets[1:])
+
     def close(self):
         self.uplink.set()
         self.downlink.set()
