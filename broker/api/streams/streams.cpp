@@ -233,8 +233,6 @@ Answer read_records(Call call) {
   if (!with_messages) co_return refuse(with_messages.error());
   request.with_messages = *with_messages;
   request.key = text_parameter(query, "key");
-  if (request.key.empty() && query.contains("key"))
-    co_return refuse(400, "key is empty; omit it to read the records of all keys");
   request.since = start->since;
   request.limit = static_cast<std::size_t>(*limit);
   request.from = in_store(begin_at(*start, state.spans), call.control->store_id());

@@ -147,3 +147,11 @@ def test_only_a_loss_or_a_slip_is_asked_about(site):
     assert len(site.get("/v1/campaigns")["campaigns"]) == 1
     assert on_terminal(site, "", "cmd", "send", "car*", "lock", "--match", "--dry-run") == (
         0, "1 device: 'car1'\r\n")
+
+
+def test_a_start_in_the_past_is_questioned(own_broker):
+    change(own_broker, "PATCH", "devices/car/state", {"reported": {"speed": 50}})
+    words = "cmd", "send", "car*", "reboot", "--match", "--start=-10m"
+    status, screen = on_terminal(own_broker, "n\n", *words)
+    assert status == 1 and "in the past" in screen, screen
+    assert own_broker.get("/v1/campaigns")["campaigns"] == []

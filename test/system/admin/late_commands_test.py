@@ -1,4 +1,4 @@
-"""A slip in a time, a stall or a lost answer sends no command at the wrong moment."""
+"""A stall or a lost answer sends no command at the wrong moment."""
 
 import contextlib
 import json
@@ -25,14 +25,6 @@ def site(start_broker):
     node = start_broker(with_api(""))
     report(node, "car1", speed=50)
     return node
-
-
-def test_a_start_in_the_past_is_refused(site):
-    for start, message in ("2024-01-01T02:43Z", "in the past"), ("-10s", "+15m"), ("2:00", "+15m"):
-        done = run_naru(site, *SEND, f"--start={start}")
-        assert done.returncode != 0
-        assert message in done.stderr
-    assert site.get("/v1/campaigns")["campaigns"] == []
 
 
 def test_a_campaign_whose_answer_is_lost_can_be_repeated(site):

@@ -26,7 +26,6 @@ namespace {
 
 constexpr Millis progress_interval{300};
 constexpr std::uint64_t bar_cells = 30;
-constexpr WallMillis start_tolerance = 60'000;  // The current minute still means now.
 
 struct CampaignChoice {
   std::string id, state;
@@ -132,20 +131,12 @@ std::string preview_text(const Json& dry_run) {
 
 // Returns the dry run, or the campaign that was started. Reports slips before it starts one.
 Result<Json> review_and_post(ControlClient& broker, const CampaignOptions& options, Json body) {
-  const bool reviews = options.is_dry_run || options.is_list || !options.start.empty() ||
-                       options.confirmation.is_needed();
+  const bool reviews = options.is_dry_run || options.is_list || options.confirmation.is_needed();
   auto answer = post_campaign(broker, body, reviews);
   if (!answer) return answer;
   warn_of_unknown_devices(*answer);
   print_warnings(*answer);
   if (!reviews || options.is_dry_run) return answer;
-  // created_at is by the broker's clock. For a repeated id it is the time of the first request.
-  const auto created_at = answer->at("created_at").get<WallMillis>();
-  if (const auto start = body.value("start_at", created_at); start + start_tolerance < created_at) {
-    return Error{Errc::refused,
-                 "--start " + format_time(start) +
-                     " is in the past, and nothing was sent; to start now, omit --start"};
-  }
   if (answer->contains("warnings") && answer->at("devices") != Json(0)) {
     const auto meant = options.confirmation.require(in_quotes(member_cell(body, "command.name")) +
                                                     " would go to " + preview_text(*answer));
@@ -159,10 +150,10 @@ Result<WallMillis> parse_start(const std::string& text) {
   const WallMillis now = SystemClock{}.wall();
   if (!text.starts_with('+')) {
     auto time = parse_time(text, now);
-    if (time && !text.starts_with('-')) return time;
+    if (time) return time;
     return Error{Errc::invalid,
                  "--start " + in_quotes(text) +
-                     " is not a future time: use 2026-08-01T12:30:00Z, or +15m for a delay"};
+                     " is not a valid time: use 2026-08-01T12:30:00Z, or +15m for a delay"};
   }
   const auto delay = parse_duration(text.substr(1));
   if (!delay) return delay.error();
