@@ -10,16 +10,9 @@
 
 namespace naru::broker {
 
-// Returns true for a number such as 20261122090100. As a Unix time it would be after the year 2500.
-inline bool is_compact_time(const Value& value) {
-  return value.kind == Value::Kind::integer && value.text.size() == 14 &&
-         parse_time_text(value.text).has_value();
-}
-
 // Accepts the texts of parse_time_text(), and Unix times in seconds, milliseconds, microseconds or
 // nanoseconds, also as text. Each limit is the year 5138 in its unit, and 1973 in the next.
 inline std::optional<double> unix_millis_of(Value value, const LocalTime& local = {}) {
-  if (is_compact_time(value)) value = Value::of(value.text);
   if (value.kind == Value::Kind::text) {
     if (const auto millis = parse_time_text(value.text, local)) return static_cast<double>(*millis);
     if (parse_time_text(value.text)) return std::nullopt;  // Its zone is unknown.

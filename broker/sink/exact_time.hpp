@@ -58,7 +58,6 @@ inline std::optional<ExactTime> exact_unix_time(const Value& number) {
 }
 
 inline std::optional<ExactTime> exact_time_of(Value value, const LocalTime& local) {
-  if (is_compact_time(value)) value = Value::of(value.text);
   if (value.kind != Value::Kind::text) return exact_unix_time(value);
   if (const auto millis = parse_time_text(value.text, local))
     return ExactTime{*millis, read_padded_digits(fraction_of_seconds(value.text), 9) % 1'000'000};

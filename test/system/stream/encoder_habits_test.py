@@ -10,13 +10,17 @@ from sink_destinations import STREAM, sections
 SCHEMA = """syntax = "proto3";
 message Door { bool locked = 1; }
 message Mode { oneof kind { bool parked = 1; uint32 kmh = 2; } }
-message Car { string vin = 1; Door door = 2; Mode mode = 3; }"""
+message Car {
+  string vin = 1; Door door = 2; Mode mode = 3;
+  oneof report { Door boot = 4; Door bonnet = 5; }
+}"""
 PARKED_THEN_DRIVING = ["1a020801", "1a021050"]
 
 
 @pytest.mark.parametrize("select, messages, state", [
     ("mode", PARKED_THEN_DRIVING, {"mode": {"kmh": 80}}),
     ("mode.parked, unwrap(mode) as value", PARKED_THEN_DRIVING, {"value": 80}),
+    ("boot, bonnet", ["22020801", "2a00"], {"boot": {"locked": True}, "bonnet": {"locked": False}}),
     # The door has a field 2 that the schema lacks.
     ("door.locked", ["0a0141120408011007", "0a014112021008"], {"locked": False}),
     ("vin, door.locked", ["120408011007", "12021008"], {"vin": ""}),
@@ -32,14 +36,11 @@ def test_protobuf_leaves_no_old_value(select, messages, state, start_broker, joi
     assert broker.get("/v1/devices/a/state")["reported"] == state
 
 
-@pytest.mark.parametrize("expression, number, result", [
-    ("bits(n + 4, n + 1, n) + uint_be('0010', n, n) + list[n]", 1.0, 25),
-    ("iso_time(n)", 20261122090100, "2026-11-22T09:01:00.000Z"),
-])
-def test_spellings_of_numbers(expression, number, result, start_broker, join) -> None:
+def test_a_whole_real_number_is_an_integer(start_broker, join) -> None:
+    expression = "bits(n + 4, n + 1, n) + uint_be('0010', n, n) + list[n]"
     broker = start_broker("", STREAM + f"select {expression} as v\n")
-    join(broker).publish("report/a", json.dumps({"n": number, "list": [7, 8]}), 1)
-    assert json.loads(broker.records("reports")[0]["payload"]) == {"v": result}
+    join(broker).publish("report/a", json.dumps({"n": 1.0, "list": [7, 8]}), 1)
+    assert json.loads(broker.records("reports")[0]["payload"]) == {"v": 25}
 
 
 def test_column_names_differ_in_more_than_case(start_broker, join, tmp_path) -> None:
