@@ -52,7 +52,8 @@ std::optional<Value> column_value(const Expression& expression, Scope& scope,
   if (isolate_fault(scope)) return unknown;
   if (!value.is_null() || root.op == Op::constant) return value;
   if (!reads_present_field(root, scope)) return std::nullopt;
-  return root.op == Op::field ? value : unknown;
+  // With if(), the rule itself says when the device has no value.
+  return root.op == Op::field || root.op == Op::choose ? value : unknown;
 }
 
 void append_member(Bytes& out, BytesView name, const Value& value) {
