@@ -17,7 +17,7 @@ CARS = {
     "ruptela": Car("860000000000001", "speed", 38, 54.6872, 25.2797, 1),
     "socar": Car("car-0001", "speed", 18, 37.5445, 127.0443, 3),
     "tesla": Car("5YJ3EXAMPLE000001", "VehicleSpeed", 35.5, 37.7694, -122.4862, 2),
-    "tesla-mqtt": Car("5YJ3EXAMPLE000002", "VehicleSpeed", "22.5", 30.2669, -97.7729, 4),
+    "tesla-mqtt": Car("5YJ3EXAMPLE000002", "VehicleSpeed", 22.5, 30.2669, -97.7729, 4),
     "teslamate": Car("tesla-1", "speed", 64, 52.5145, 13.3501, 8),
     "teltonika": Car("350000000000001", "speed", 52, -33.4372, -70.6344, 1),
     "traccar": Car("350000000000003", "speed", 46.3, -36.8485, 174.7633, 1),

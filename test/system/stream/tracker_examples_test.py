@@ -74,6 +74,9 @@ def test_an_example_reaches_state_map_guard_and_columns(play, join, name):
         ("tesla", "Locked = true", {"TimeToFullCharge": "Locked"}),
         ("tesla", "Location.latitude > 0", {'"Location"': '"A"', "TimeToFullCharge": "Location"}),
         ("teltonika", "speed >= 0", {'"sat":11,"sp":52': '"sat":0,"sp":0'}),
+        ("flespi", '"position.speed" >= 0', {'valid":true': 'valid":false'}),
+        ("ruptela", "speed >= 0", {'"spd":38,"sat":12': '"spd":0,"sat":0', "5468720": "5468721"}),
+        ("ruptela", "speed >= 0", {'"spd":38,"sat":12': '"spd":65535,"sat":255'}),
         ("traccar", "speed >= 0", {'"valid":true': '"valid":false'}),
     ],
 )

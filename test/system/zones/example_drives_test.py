@@ -47,9 +47,16 @@ def flespi(at, speed, lat, fixed_at):
     return [("flespi/message/gw/devices/1", {"ident": "car", "timestamp": at, **fields})]
 
 
+def ruptela(at, speed, lat, fixed_at):
+    position = {"lat": lat * 1e7, "lon": LON * 1e7, "spd": speed, "sat": 9}
+    if at != fixed_at:
+        position = {"lat": -(2**31), "lon": -(2**31), "spd": 65535, "sat": 255}
+    return [("ruptela/car/data", {"ts": at, "pos": position})]
+
+
 def tesla(at, speed, lat):
     values = {
-        "VehicleSpeed": {"doubleValue": speed},
+        "VehicleSpeed": {"invalid": True} if speed is None else {"doubleValue": speed},
         "Location": {"locationValue": {"latitude": lat, "longitude": LON}},
     }
     data = [{"key": key, "value": value} for key, value in values.items()]
@@ -68,14 +75,11 @@ def fleetwise(upload, at, speed, lat):
 
 
 # These keep reporting in the garage, with their last speed and position.
-WITHOUT_FIX = {"traccar": traccar, "teltonika": teltonika, "flespi": flespi}
+WITHOUT_FIX = {"traccar": traccar, "teltonika": teltonika, "flespi": flespi, "ruptela": ruptela}
 SILENT = {
     "tesla": tesla,
     "owntracks": lambda at, speed, lat: [
         ("owntracks/a/car", {"_type": "location", "tst": at, "lat": lat, "lon": LON, "vel": speed})
-    ],
-    "ruptela": lambda at, speed, lat: [
-        ("ruptela/car/data", {"ts": at, "pos": {"lat": lat * 1e7, "lon": LON * 1e7, "spd": speed}})
     ],
     "socar": lambda at, speed, lat: [
         (
@@ -173,3 +177,23 @@ def test_each_press_of_the_sos_button_is_an_event(start_broker, join):
         publish(client, traccar(begin + 60 * minute, 0, 50, begin, **attributes))
     events = [json.loads(each["payload"])["event"] for each in broker.records("alerts")]
     assert events == ["raised", "cleared"] * 2
+    history = broker.get("/v1/devices/car/history")["signals"]["attributes.alarm"]
+    assert [at // 1000 - begin for at, _ in history] == [0, 120]
+
+
+def test_a_tesla_parks_with_an_invalid_speed(start_broker, join):
+    fast = "alert fast\nwhen VehicleSpeed > 50\nfor 5m\n"
+    broker = start_broker("", f"{sections('tesla')}\n{guide_trip('VehicleSpeed')}\n{fast}")
+    client, begin = join(broker), int(time.time()) - 3600
+    for minute, speed in enumerate([0, 60, 60] + [None] * 8):
+        publish(client, tesla(begin + 60 * minute, speed, 50 + min(minute, 2) * KM))
+    assert [each["reason"] for each in broker.get("/v1/devices/car/trips")["trips"]] == ["stopped"]
+    assert broker.records("alerts") == []
+
+
+def test_a_rough_position_of_a_phone_is_no_fix(start_broker, join):
+    broker = start_broker("", sections("owntracks"))
+    for age, lat, accuracy in (900, 50, 10), (0, 50.01, 2500):
+        [(topic, body)] = SILENT["owntracks"](int(time.time()) - age, 0, lat)
+        publish(join(broker), [(topic, {**body, "acc": accuracy})])
+    assert broker.get("/v1/devices/a-car")["position"]["lat"] == 50
