@@ -1,6 +1,7 @@
 // broker/fleet/device/fix_filter.cpp
 #include "broker/fleet/device/fix_filter.hpp"
 
+#include "broker/fleet/device/signal_spread.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -8,7 +9,6 @@ namespace {
 
 constexpr double driving_m_per_s = 150, flying_m_per_s = 400;
 constexpr double fix_error_m = 200;
-constexpr WallMillis halves_apart_max = 900;
 
 double reach_m(double m_per_s, std::uint64_t millis) {
   return fix_error_m + m_per_s * static_cast<double>(millis) / 1000;
@@ -29,6 +29,18 @@ struct ReportedCoordinates {
 
   bool has_latitude = false, has_longitude = false;
 };
+
+// The state keeps newer coordinates that are no fix, so a late patch can have the newest fix.
+void take_late_fix(GeoPosition& last, StateLeaves patch, WallMillis at, FixFilter::Timing timing) {
+  if (at <= last.at || calls_position_invalid(patch)) return;
+  std::ranges::stable_sort(patch, {}, &StateLeaf::path);
+  std::optional<GeoPosition> fix = find_position(patch);
+  if (!fix || fix->rank != last.rank) return;
+  fix->at = at;
+  if (timing != FixFilter::Timing::device_clock ||
+      can_drive(last.point(), fix->point(), at - last.at))
+    last = std::move(*fix);
+}
 
 }  // namespace
 
@@ -55,7 +67,11 @@ void FixFilter::note(const std::optional<GeoPosition>& before,
   using enum FixDoubt::Kind;
   const ReportedCoordinates sent{patch};
   const bool is_new = after && after->at == at && (sent.has_latitude || sent.has_longitude);
-  if (!is_new && after == before) return;
+  if (!is_new && after == before) {
+    if (sent.has_latitude && last && newest(after, any_later_time) == last)
+      take_late_fix(*last, patch, at, timing);
+    return;
+  }
 
   std::optional<FixDoubt> earlier = std::exchange(doubt, std::nullopt);
   if (earlier && (!before || before->at != earlier->at)) earlier.reset();
@@ -63,7 +79,7 @@ void FixFilter::note(const std::optional<GeoPosition>& before,
   const FixDoubt::Kind half = sent.has_latitude ? only_latitude : only_longitude;
   const bool was_half = earlier && earlier->is_half();
   const bool completes =
-      is_lone && was_half && earlier->kind != half && at <= earlier->at + halves_apart_max;
+      is_lone && was_half && earlier->kind != half && at <= earlier->at + signal_spread_ms;
   const bool was_fix = before && (!earlier || (was_half && !completes));
   if (was_fix && !(last && last->is_better_than(*before))) last = before;
   if (!is_new) return;
@@ -82,7 +98,7 @@ void FixFilter::note(const std::optional<GeoPosition>& before,
 }
 
 bool FixFilter::awaits_pair(WallMillis now) const {
-  return doubt && doubt->is_half() && now <= doubt->at + halves_apart_max;
+  return doubt && doubt->is_half() && now <= doubt->at + signal_spread_ms;
 }
 
 bool FixFilter::doubts(WallMillis coordinates_at, WallMillis now) const {
