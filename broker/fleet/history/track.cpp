@@ -92,6 +92,7 @@ bool TrackBuilder::note_coordinates(const TimedSample& sample) {
   for (const StateLeaf& leaf : sample.values) {
     const PositionField field = position_field(leaf.path);
     if (field != PositionField::latitude && field != PositionField::longitude) continue;
+    if (sample.at < std::exchange(updated_at_, sample.at)) coordinates_.clear();
     auto known = std::ranges::lower_bound(coordinates_, leaf.path, {}, &StateLeaf::path);
     if (known == coordinates_.end() || known->path != leaf.path) {
       if (coordinates_.size() == coordinates_max) continue;
@@ -116,6 +117,36 @@ void TrackBuilder::Source::add_newest_fix(WallMillis now, bool is_unchecked) {
 }
 
 void TrackBuilder::add(const TimedSample& sample) {
+  constexpr std::size_t waiting_bytes_max = std::size_t{8} << 20;
+  const auto has = [&](PositionField field) {
+    return std::ranges::any_of(
+        sample.values, [&](const StateLeaf& leaf) { return position_field(leaf.path) == field; });
+  };
+  if (waiting_.empty() && has(PositionField::latitude) == has(PositionField::longitude))
+    return add_position(sample);
+  TimedSample kept{sample.at, {}, sample.is_device_time};
+  for (const StateLeaf& leaf : sample.values) {
+    if (position_field(leaf.path) == PositionField::none) continue;
+    kept.values.push_back(leaf);
+    waiting_bytes_ += sizeof(kept) + sizeof(leaf) + leaf.path.size() + leaf.value.size();
+  }
+  if (!kept.values.empty()) waiting_.push_back(std::move(kept));
+  if (waiting_bytes_ > waiting_bytes_max) add_waiting();
+}
+
+void TrackBuilder::add_waiting() {
+  const auto is_repeat = [](const TimedSample& a, const TimedSample& b) {
+    return a.at == b.at && std::ranges::equal(a.values, b.values, [](const auto& x, const auto& y) {
+             return x.path == y.path && x.value == y.value;
+           });
+  };
+  std::ranges::stable_sort(waiting_, {}, &TimedSample::at);
+  waiting_.erase(std::ranges::unique(waiting_, is_repeat).begin(), waiting_.end());
+  for (const TimedSample& each : std::exchange(waiting_, {})) add_position(each);
+  waiting_bytes_ = 0;
+}
+
+void TrackBuilder::add_position(const TimedSample& sample) {
   const bool has_coordinate = note_coordinates(sample);
   std::optional<GeoPosition> position = find_position(sample.values);
   if (!position && has_coordinate) position = find_position(coordinates_);
@@ -147,6 +178,7 @@ bool TrackBuilder::is_outranked(const TrackPoint& point, std::uint8_t rank) cons
 }
 
 DeviceTrack TrackBuilder::finish(std::size_t points) {
+  add_waiting();
   DeviceTrack track;
   for (auto& [rank, source] : sources_) {
     source.add_newest_fix(FixFilter::any_later_time);

@@ -3,7 +3,7 @@
 // TrackBuilder collects a device's fixes from samples, and thins them to a number of points.
 //
 // No IO. One thread at a time. It thins as it goes, and holds at most 30,000 points for each
-// GeoPosition::rank.
+// GeoPosition::rank, and 8 MiB of samples.
 #pragma once
 
 #include <map>
@@ -37,7 +37,7 @@ bool thin_track(std::vector<TrackPoint>& points, std::size_t most);
 
 class TrackBuilder {
  public:
-  // Samples may come in any order, unless they have only one coordinate each.
+  // Samples may come in any order.
   void add(const TimedSample& sample);
   // REQUIRES: 2 <= points <= history_points_max.
   DeviceTrack finish(std::size_t points);
@@ -54,6 +54,8 @@ class TrackBuilder {
     void add_newest_fix(WallMillis now, bool is_unchecked = false);
   };
 
+  void add_waiting();
+  void add_position(const TimedSample& sample);
   bool note_coordinates(const TimedSample& sample);
   // Returns true if a source with a more likely name has a point near enough in time.
   bool is_outranked(const TrackPoint& point, std::uint8_t rank) const;
@@ -61,6 +63,10 @@ class TrackBuilder {
   std::map<std::uint8_t, Source> sources_;  // By GeoPosition::rank.
   StateLeaves coordinates_;    // The last values whose names can be those of coordinates.
   std::uint64_t updates_ = 0;  // Of coordinates_.
+  WallMillis updated_at_ = 0;  // The time of the last sample in coordinates_.
+  // From a lone coordinate on, samples wait here to be paired in the order of their times.
+  std::vector<TimedSample> waiting_;
+  std::size_t waiting_bytes_ = 0;
 };
 
 }  // namespace naru::broker
