@@ -1,6 +1,7 @@
 // broker/fleet/alert/alert_trial.cpp
 #include "broker/fleet/alert/alert_trial.hpp"
 
+#include "broker/fleet/alert/gap_filling.hpp"
 #include "broker/fleet/alert/watch_step.hpp"
 
 namespace naru::broker {
@@ -36,6 +37,7 @@ void AlertTrial::add(BytesView device, const Report& report, WallMillis received
     if (!known.watch.counts_sample(report, i, at <= newest)) continue;
     read(known, at);
     WatchStep{context, reading_, known.watch}.on_sample(note);
+    follow_gaps(context, reading_, known.watch, known.backlog);
   }
   backlog.keep_opened();
   state.updated_at = received_at;

@@ -8,6 +8,7 @@
 #include "broker/fleet/alert/gap_filling.hpp"
 #include "broker/fleet/alert/open_trip.hpp"
 #include "broker/fleet/alert/watch_step.hpp"
+#include "broker/fleet/device/signal_spread.hpp"
 #include "storage/base/archive.hpp"
 
 namespace naru::broker {
@@ -162,6 +163,24 @@ void hold_ended_visits(const AlertSet& set, const DeviceWatch& live, Gap& gap) {
   }
 }
 
+// Adds further signals of the sample that has opened the gaps. Returns false for another sample.
+bool extend_last_sample(const AlertSet& set, std::vector<Gap>& opened, const StateLeaves& values,
+                        WallMillis at) {
+  const auto repeats_signal = [&](const Gap& gap) {
+    return std::ranges::any_of(values, [&](const StateLeaf& leaf) {
+      return std::ranges::count(gap.last_sample, leaf.path, &StateLeaf::path) != 0;
+    });
+  };
+  const WallMillis to = opened.front().to;
+  if (at < to || at > to + signal_spread_ms || std::ranges::any_of(opened, repeats_signal))
+    return at == to;
+  for (Gap& gap : opened) {
+    for (StateLeaf& leaf : values_read_by(set, gap.definitions, values))
+      gap.last_sample.emplace_back(std::move(leaf)).at = at;
+  }
+  return true;
+}
+
 template <class T>
 std::size_t encoded_bytes(const T& value) {
   Bytes encoded;
@@ -188,7 +207,8 @@ bool gap_overlaps(const Gap& gap, WallMillis from, WallMillis to) {
   };
   const auto is_parked = [&](const Parking& each) { return has(each.place) || has(each.odometer); };
   using std::ranges::any_of;
-  return from <= gap.to &&
+  if (any_of(gap.joined.parked, is_parked)) return true;
+  return from <= last_signal_at(gap) &&
          (gap.reached <= to || any_of(gap.values.leaves(), is_within) || has(gap.fixes.last) ||
           any_of(gap.alerts.open, quotes) || any_of(gap.alerts.pending, quotes) ||
           any_of(gap.held, quotes) || any_of(gap.trips.open, is_driven) ||
@@ -200,7 +220,8 @@ void BacklogStep::before_merge(const DeviceState& state, const StateLeaves& valu
   const WallMillis at = sample.stamp.at;
   TimelineRow& timeline = backlog_.timeline;
   if (!sample.is_device_time && timeline.usual_ms == 0) return;
-  if (!backlog_.opened.empty() && backlog_.opened.front().to != at) keep_opened();
+  if (!backlog_.opened.empty() && !extend_last_sample(context_.set, backlog_.opened, values, at))
+    keep_opened();
   if (sample.is_device_time && timeline.erased.overlaps(at, at)) {
     sample.kind = SampleNote::Kind::ignored;
     return;
@@ -253,7 +274,8 @@ std::optional<WallMillis> BacklogStep::find_pause(const CompiledDefinition& defi
         definition.is_trip ? replaced_position_time(state.reported, values) : std::nullopt;
     if (!position_at) return std::nullopt;
     // Positions that come apart from the other values have their own interval.
-    if (*position_at != from) step_ms = gap_step_ms_max;
+    if (std::max(*position_at, from) > std::min(*position_at, from) + signal_spread_ms)
+      step_ms = gap_step_ms_max;
     from = std::max(from, *position_at);
   }
   for (const std::vector<Gap>* const gaps : {&backlog_.row.gaps, &backlog_.opened}) {
@@ -357,7 +379,8 @@ void BacklogStep::settle(const Coverage& coverage, const Gap* source) {
       if (seal_counted(gap, trip)) backlog_.has_changed_gaps = true;
     }
     for (const WatchSpan& alert : coverage.raises) {
-      if (alert.from <= gap.to && gap.to <= alert.to && add_name_once(gap.open_alerts, alert.name))
+      if (alert.from <= last_signal_at(gap) && gap.to <= alert.to &&
+          add_name_once(gap.open_alerts, alert.name))
         backlog_.has_changed_gaps = true;
     }
   }
@@ -430,6 +453,7 @@ void BacklogStep::fill(std::vector<LateSample> stored) {
     }
     const GapFilling::Outcome outcome = filling.finish(stored.empty());
     correct_later_gaps(backlog_.row.gaps, gap, before, live_);
+    share_decided_alerts(context_.set, live_, gap, backlog_.row.gaps);
     for (const GapFilling::Progress& trip : outcome.trips) apply_late_progress(backlog_, gap, trip);
     settle(outcome.coverage, &gap);
     backlog_.has_changed_gaps = true;

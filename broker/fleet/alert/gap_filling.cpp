@@ -16,6 +16,35 @@ std::uint64_t less_or_zero(std::uint64_t whole, std::uint64_t part) {
   return whole - std::min(whole, part);
 }
 
+// The entry of Gap::open_alerts for an alert whose condition has been null since the gap.
+Bytes undecided_entry(const Bytes& alert) { return alert + '?'; }
+
+bool is_undecided(const Gap& gap, const Bytes& alert) {
+  return std::ranges::count(gap.open_alerts, undecided_entry(alert)) != 0;
+}
+
+void copy_alert(std::uint64_t definition, const AlertState& from, AlertState& to) {
+  const auto is_own = [&](const auto& each) { return each.definition == definition; };
+  std::erase_if(to.open, is_own);
+  std::erase_if(to.visits, is_own);
+  std::ranges::copy_if(from.open, std::back_inserter(to.open), is_own);
+  std::ranges::copy_if(from.visits, std::back_inserter(to.visits), is_own);
+  std::ranges::sort(to.open, {}, &OpenAlert::name);
+}
+
+// The first fix after a gap is the only parking place in Gap::joined. Returns true if it is new.
+bool note_first_fix(Gap& gap, const StateReading& reading) {
+  const std::optional<GeoPoint>& fix = reading.position();
+  if (!fix || reading.position_at() < gap.to || !gap.joined.parked.empty()) return false;
+  gap.joined.parked.push_back({{}, trip_place(*fix, reading.position_at())});
+  return true;
+}
+
+GeoPoint fix_after(const Gap& gap, const GeoPosition& late) {
+  if (gap.joined.parked.empty() || late.at >= gap.to) return late.point();
+  return gap.joined.parked.front().place.value_or(late).point();
+}
+
 void take_distances(OpenTrip& trip, const OpenTrip& counted) {
   trip.distance_mm = less_or_zero(trip.distance_mm, counted.distance_mm);
   trip.odometer_mm = less_or_zero(trip.odometer_mm, counted.odometer_mm);
@@ -24,13 +53,17 @@ void take_distances(OpenTrip& trip, const OpenTrip& counted) {
 
 // The sample after a gap can lack a fix or the odometer. The live trip then measures from values
 // before the gap. These two make it measure from the late run's last values instead.
-void measure_from_place(OpenTrip& trip, const GeoPosition& from, const GeoPosition& late) {
+void measure_from_place(OpenTrip& trip, const GeoPosition& from, const GeoPosition& late,
+                        const Gap& gap) {
   if (trip.last && trip.last->at <= late.at) {
     trip.last = late;
     trip.distance_mm = 0;
+  } else {
+    const auto mm_from = [next = fix_after(gap, late)](const GeoPosition& place) {
+      return static_cast<std::uint64_t>(std::llround(1000 * metres_between(place.point(), next)));
+    };
+    trip.distance_mm = less_or_zero(trip.distance_mm + mm_from(late), mm_from(from));
   }
-  const double mm = 1000 * metres_between(from.point(), late.point());
-  trip.distance_mm = less_or_zero(trip.distance_mm, static_cast<std::uint64_t>(std::llround(mm)));
   trip.unread_mm = std::min(trip.unread_mm, trip.distance_mm);
 }
 
@@ -44,13 +77,13 @@ void measure_from_reading(OpenTrip& trip, const std::optional<OdometerReading>& 
     trip.odometer_mm = std::min(trip.odometer_mm, trip.odometer->mm - late->mm);
 }
 
-void start_at_parking(OpenTrip& trip, const Parking& late) {
+void start_at_parking(OpenTrip& trip, const Parking& late, const Gap& gap) {
   trip.counted_from = std::max(trip.counted_from, late.seen_at);
   measure_from_reading(trip, late.odometer);
   if (!trip.start || !late.place || trip.start->at >= late.place->at) return;
   trip.measured = {};
   trip.measured.add(late.place->at);
-  measure_from_place(trip, *trip.start, *late.place);
+  measure_from_place(trip, *trip.start, *late.place, gap);
   trip.start = late.place;
 }
 
@@ -65,6 +98,48 @@ void update_parking(Parking& live, const Parking& late) {
 }
 
 }  // namespace
+
+WallMillis last_signal_at(const Gap& gap) {
+  return std::max(gap.to, newest_time(gap.last_sample, UINT64_MAX));
+}
+
+void follow_gaps(const WatchContext& context, const StateReading& reading, DeviceWatch& live,
+                 Backlog& backlog) {
+  for (std::vector<Gap>* const gaps : {&backlog.opened, &backlog.row.gaps}) {
+    for (Gap& gap : *gaps) {
+      if (!context.set.trips().empty() && note_first_fix(gap, reading))
+        backlog.has_changed_gaps = true;
+      for (const std::uint64_t id : gap.definitions) {
+        const CompiledDefinition* const alert = context.set.find(id);
+        if (alert == nullptr || alert->is_trip) continue;
+        const bool was_null = is_undecided(gap, alert->name);
+        if (!was_null && gaps != &backlog.opened) continue;
+        DefinitionStep step{context, reading, live, nullptr};
+        step.select(*alert);
+        const bool is_null = !step.test(alert->on) && step.test(alert->off) != true;
+        if (is_null == was_null) continue;
+        std::erase(gap.open_alerts, undecided_entry(alert->name));
+        if (is_null) gap.open_alerts.push_back(undecided_entry(alert->name));
+        backlog.has_changed_gaps = true;
+      }
+    }
+  }
+}
+
+void share_decided_alerts(const AlertSet& set, const DeviceWatch& live, const Gap& filled,
+                          std::vector<Gap>& gaps) {
+  for (const CompiledDefinition& alert : set.alerts()) {
+    if (filled.reached != filled.to || !is_undecided(filled, alert.name)) continue;
+    for (Gap& gap : gaps) {
+      if (gap.to < filled.to) std::erase(gap.open_alerts, undecided_entry(alert.name));
+      if (gap.to <= filled.to || !is_undecided(gap, alert.name)) continue;
+      copy_alert(alert.id, live.alerts, gap.alerts);
+      std::erase(gap.open_alerts, alert.name);
+      if (std::ranges::count(live.alerts.open, alert.name, &OpenAlert::name) != 0)
+        gap.open_alerts.push_back(alert.name);
+    }
+  }
+}
 
 GapFilling::GapFilling(const WatchContext& context, StateReading& reading, DeviceWatch& live,
                        Gap& gap)
@@ -83,7 +158,7 @@ GapFilling::GapFilling(const WatchContext& context, StateReading& reading, Devic
     const auto late = std::ranges::find(run_.watch.trips.open, definition, &OpenTrip::definition);
     if (late == run_.watch.trips.open.end() || !is_lost(definition)) continue;
     const OpenTrip* const joined = find_joined(late->name);
-    if (joined == nullptr || joined->started_at == gap.to) {
+    if (joined == nullptr || joined->started_at >= gap.to) {
       end_trip(run_.watch, late->name, context_.device, TripEnd::silence, true);
     } else if (joined->started_at != late->started_at) {
       run_.watch.coverage.unseen.push_back({late->name, late->started_at, gap.reached});
@@ -154,7 +229,7 @@ GapFilling::Outcome GapFilling::finish(bool is_final) {
       return each.kind == AlertEvent::Kind::trip && each.name == trip.name;
     };
     const OpenTrip* const joined = find_joined(trip.name);
-    const bool begins_after = joined != nullptr && joined->started_at == gap_.to;
+    const bool begins_after = joined != nullptr && joined->started_at >= gap_.to;
     if (begins_after || std::ranges::none_of(whole.watch.events, has_ended))
       join(trip, whole.watch);
   }
@@ -193,10 +268,24 @@ bool GapFilling::join_pending(const AlertEvent& raised) {
   const auto alert = std::ranges::find(alerts, raised.name, &CompiledDefinition::name);
   if (alert == alerts.end()) return false;
   PendingCondition* const pending = live_.find_pending(alert->id);
-  if (pending == nullptr || pending->since > gap_.to) return false;
+  if (pending == nullptr || pending->since > last_signal_at(gap_)) return false;
   pending->is_unknown = false;
   pending->since = less_or_zero(raised.at, alert->for_ms);
   live_.has_changed_alerts = true;
+  return true;
+}
+
+bool GapFilling::adopt(const AlertEvent& change) {
+  const std::vector<CompiledDefinition>& alerts = context_.set.alerts();
+  const auto alert = std::ranges::find(alerts, change.name, &CompiledDefinition::name);
+  const bool is_open = std::ranges::count(live_.alerts.open, change.name, &OpenAlert::name) != 0;
+  if (alert == alerts.end() || std::ranges::count(gap_.definitions, alert->id) == 0 ||
+      !is_undecided(gap_, change.name) || is_open == (change.kind == AlertEvent::Kind::raised))
+    return false;
+  copy_alert(alert->id, run_.watch.alerts, live_.alerts);
+  live_.cancel(alert->id);
+  live_.add_event(change);
+  live_.events.back().is_late = false;  // Subscribers follow the present state, so they get it.
   return true;
 }
 
@@ -205,7 +294,7 @@ void GapFilling::close_alerts() {
   for (AlertEvent& event : std::exchange(gap_.held, {})) {
     const bool is_open_live = std::ranges::count(gap_.open_alerts, event.name) != 0;
     if (event.at >= gap_.to || is_open_live == (event.kind == raised)) continue;
-    if (event.kind == raised && join_pending(event)) continue;
+    if (adopt(event) || (event.kind == raised && join_pending(event))) continue;
     AlertEvent reverse = forced_alert_event(
         event.name, event.device, is_open_live ? raised : cleared, gap_.to, "gap_ended", true);
     live_.add_event(std::move(event));
@@ -234,7 +323,7 @@ bool GapFilling::join(const OpenTrip& late, DeviceWatch& late_watch) {
   // A trip that has moved its start, as after a ferry, has not counted the way to it.
   const bool has_moved_start = trip->start != joined->start;
   if (!has_moved_start && joined->last && late.last && joined->last->at < late.last->at)
-    measure_from_place(*trip, *joined->last, *late.last);
+    measure_from_place(*trip, *joined->last, *late.last, gap_);
   if (trip->odometer && trip->odometer->at < gap_.to && trip->unread_mm == trip->distance_mm)
     trip->unread_mm += late.unread_mm;
   measure_from_reading(*trip, late.odometer);
@@ -254,7 +343,7 @@ bool GapFilling::join(const OpenTrip& late, DeviceWatch& late_watch) {
   }
   const PendingCondition* const late_stop = late_watch.find_pending(late.definition);
   PendingCondition* const stop = live_.find_pending(trip->definition);
-  if (stop != nullptr && late_stop != nullptr && stop->since <= gap_.to)
+  if (stop != nullptr && late_stop != nullptr && stop->since <= last_signal_at(gap_))
     stop->since = late_stop->since;
   *joined = late;
   if (has_moved_start && joined->last) joined->last->at = gap_.to;
@@ -267,7 +356,8 @@ void GapFilling::split(OpenTrip& joined) {
   if (trip == nullptr) return;
   live_.has_changed_trips = true;
   const PendingCondition* const stop = live_.find_pending(trip->definition);
-  if (stop != nullptr && stop->since <= gap_.to) {  // The device has not moved since the gap.
+  if (stop != nullptr &&
+      stop->since <= last_signal_at(gap_)) {  // The device has not moved since the gap.
     const Bytes name = trip->name;
     live_.cancel(trip->definition);
     live_.parking(name) = parking_after(*trip, false);
@@ -325,7 +415,7 @@ std::vector<GapFilling::Progress> GapFilling::move_parking(DeviceWatch& late_wat
     if (trip == nullptr) {
       update_parking(live_.parking(definition.name), parking);
     } else if (trip->started_at > gap_.to || (trip->started_at == gap_.to && late == nullptr)) {
-      start_at_parking(*trip, parking);
+      start_at_parking(*trip, parking, gap_);
     }
     live_.has_changed_trips = true;
   }

@@ -5,7 +5,8 @@
 //
 //   - The changes of an alert are reported in pairs, a raise with its clear or the reverse. So the
 //     present state of the alert stays as it is. A change that the live watch has reported at the
-//     end of the gap is not reported again.
+//     end of the gap is not reported again. If the alert's condition has been null since the gap,
+//     the last late change stands.
 //   - A trip that lies within the gap is recorded as a late one.
 //   - A live trip that spans the gap, or that has begun at its end, has counted the straight way
 //     across it. That is replaced by the way that the late samples show.
@@ -13,11 +14,23 @@
 // No IO. Lives for one call, and borrows all that it is given.
 #pragma once
 
-#include "broker/fleet/alert/backlog_rows.hpp"
+#include "broker/fleet/alert/backlog_step.hpp"
 #include "broker/fleet/alert/definition_step.hpp"
 #include "broker/fleet/device/device_state.hpp"
 
 namespace naru::broker {
+
+// Returns the time of the last signal in the sample after the gap.
+WallMillis last_signal_at(const Gap& gap);
+
+// Call when the live watch has seen a sample, with its reading. Notes in each gap the alerts whose
+// condition has been null since its end, and the first fix after it.
+void follow_gaps(const WatchContext& context, const StateReading& reading, DeviceWatch& live,
+                 Backlog& backlog);
+// Call when `filled` has run. Gives later gaps the alerts that it has decided, and keeps earlier
+// gaps from deciding them.
+void share_decided_alerts(const AlertSet& set, const DeviceWatch& live, const Gap& filled,
+                          std::vector<Gap>& gaps);
 
 class GapFilling {
  public:
@@ -53,6 +66,8 @@ class GapFilling {
   void take_events();
   void pair_alert_event(AlertEvent event);
   void close_alerts();
+  // Makes the change in the live watch. Returns false if a newer result has decided the alert.
+  bool adopt(const AlertEvent& change);
   // Returns true if the live watch is in the `for` of the same stretch, and will raise the alert.
   bool join_pending(const AlertEvent& raised);
   // Returns the live trip that this entry of Gap::joined stands for, or null if that has ended.

@@ -2,6 +2,7 @@
 #include "broker/fleet/alert/lane_alerts.hpp"
 
 #include "broker/fleet/alert/alert_step.hpp"
+#include "broker/fleet/alert/gap_filling.hpp"
 #include "broker/fleet/alert/open_trip.hpp"
 #include "broker/fleet/alert/watch_step.hpp"
 #include "broker/mqtt/topics.hpp"
@@ -132,7 +133,7 @@ bool LaneAlerts::is_ordinary(LaneState& lane, BytesView device, const SampleNote
   const WallMillis at = sample.stamp.at;
   const TimelineRow timeline = rows.load_timeline();
   if (!sample.is_device_time && timeline.usual_ms == 0) return true;
-  if (!is_usual_sample(timeline, replaced, at)) return false;
+  if (timeline.waiting_rows != 0 || !is_usual_sample(timeline, replaced, at)) return false;
   // The sample after a gap need not have had the values that this one replaces.
   return at + clock_tolerance >= context_.wall ||
          std::ranges::none_of(rows.load_backlog().row.gaps,
@@ -154,6 +155,7 @@ void LaneAlerts::observe(const LaneState& lane, BytesView device, const DeviceSt
   const WatchContext context = context_of(lane, device);
   reading_.read(context.set, state.reported, state.fixes, sample.stamp.at);
   WatchStep{context, reading_, draft.watch}.on_sample(sample);
+  if (draft.backlog) follow_gaps(context, reading_, draft.watch, *draft.backlog);
 }
 
 void LaneAlerts::on_logged_report(LaneState& lane, BytesView device, const SampleNote& sample,

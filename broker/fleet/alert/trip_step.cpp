@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/fleet/alert/open_trip.hpp"
+#include "broker/fleet/device/signal_spread.hpp"
 #include "broker/rules/evidence.hpp"
 
 namespace naru::broker {
@@ -125,7 +126,9 @@ bool measure_trip(DefinitionStep& step, OpenTrip& trip, const TripSample& sample
   const std::uint64_t before = distances();
   const WallMillis counted_from = trip.counted_from;
   const PendingCondition* const stop = step.watch.find_pending(trip.definition);
-  const bool is_stopped = stop != nullptr && ends != false && sample.at > stop->since;
+  // The position of the stop can be dated just after its speed.
+  const bool is_stopped = stop != nullptr && ends != false &&
+                          sample.at > stop->since + (sample.is_device_time ? signal_spread_ms : 0);
   bool is_changed = !is_stopped && extend_trip(trip, sample, ends == true);
   if (counted_from != 0 && trip.counted_from > counted_from)
     step.watch.coverage.unseen.push_back({trip.name, counted_from, trip.counted_from});
@@ -203,7 +206,8 @@ void apply_late_fix(DefinitionStep& step) {
   if ((has_fix && at <= recorded_until) ||
       std::ranges::any_of(step.definition().inputs, is_reported))
     step.watch.coverage.leave_out(*step.sample);
-  if (trip == nullptr || !has_fix || at < trip->started_at || (stop != nullptr && at > stop->since))
+  if (trip == nullptr || !has_fix || at < trip->started_at ||
+      (stop != nullptr && at > stop->since + signal_spread_ms))
     return;
   TripSample sample = measure_sample(step);
   sample.speed = {};

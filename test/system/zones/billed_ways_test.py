@@ -444,3 +444,62 @@ def test_a_track_has_no_position_without_satellites(start_broker, join):
         values = {"ts": (car.now + 60 * minute) * 1000, "latlng": f"{lat},8", "sat": satellites}
         car.publish("teltonika/car/data", {"state": {"reported": values}})
     assert latitudes(node) == [50, 50.001]
+
+
+@pytest.mark.parametrize("no_fix", [NO_FIX, {"valid": False}])
+def test_a_late_fix_is_the_position_of_a_car_without_a_fix(car, no_fix):
+    car.send(car.park(3))
+    late = car.go(10)
+    car.send(car.park(1, lat=51) + late + car.park(1, **no_fix))
+    assert car.node.get("/v1/devices/car")["position"]["lat"] == late[-1]["lat"]
+    late = car.go(10) + car.park(1, lat=51)
+    car.send(car.park(1, **no_fix) + late)
+    assert car.node.get("/v1/devices/car")["position"]["lat"] == late[-2]["lat"]
+
+
+@pytest.mark.parametrize("newer", [[None], [None, 90, None]], ids=["null", "decided"])
+def test_a_late_change_stands_while_the_condition_is_null(car, newer):
+    car.define("alerts/low", {"when": "fuel < 20"})
+    car.send(car.park(3, fuel=90))
+    late = car.park(10, fuel=10)
+    car.upload([car.park(1, fuel=each)[0] for each in newer] + late)
+    assert car.listed("events", "event") == (["raised", "cleared"] if 90 in newer else ["raised"])
+    car.send(car.park(1, fuel=90))
+    assert car.listed("events", "event") == ["raised", "cleared"]
+
+
+def send_signals(car, samples, names):
+    for each in samples:
+        signals = [{"ts": each["ts"] * 1000 + 20 * i, n: each[n]} for i, n in enumerate(names)]
+        car.publish("batch/car", {"samples": signals})
+
+
+@pytest.mark.parametrize("names", ["speed lat lon", "lat lon speed"])
+@pytest.mark.parametrize("has_parked", [False, True])
+def test_signals_with_their_own_times_are_one_sample(car, names, has_parked):
+    start, late = car.park(3) + car.go(4), car.go(10)
+    if has_parked:
+        late += car.park(35)
+        car.now += 40_000
+        late += car.park(1)
+    late += car.go(5, -150)
+    send_signals(car, start + car.go(1, -150) + late, names.split())
+    car.upload([])
+    send_signals(car, car.go(3, -150) + car.go(1, -150, speed=0), names.split())
+    car.expect_trips(*([600, 1500, 1500] if has_parked else [3600]))
+
+
+def test_a_car_turns_in_a_gap_that_ends_without_a_fix(car):
+    car.send(car.park(3) + car.go(4))
+    late = car.go(20) + car.go(5, -150)
+    car.upload(car.go(1, -150, **NO_FIX) + car.go(3, -150) + late)
+    car.expect_trips(car.driven)
+
+
+def test_a_track_pairs_coordinates_by_their_times(car):
+    samples = [car.go(1, lon=8 + step / 1000)[0] for step in range(5)]
+    for each in samples[::-1] * 2:
+        car.send([{"ts": each["ts"], "lat": each["lat"]}])
+        car.send([{"ts": each["ts"] + 0.02, "lon": each["lon"]}])
+    track = car.node.get("/v1/devices/car/track")["geometry"]["coordinates"]
+    assert track == [pytest.approx([each["lon"], each["lat"]]) for each in samples]
