@@ -118,6 +118,7 @@ class Car:
         self.raised, self.due, self.held = {}, {}, {}
         self.trip, self.place, self.was_cut = None, None, False
         self.events, self.trips = [], []
+        self.decided_at = {}  # By alert, the last sample whose result was not null.
         self.lasted = []  # The alert, the start of its `for`, and the time of its raise.
 
     def conditions(self, zones):
@@ -188,6 +189,8 @@ class Car:
                 self.events.append((now, "cleared", alert))
                 del self.raised[alert]
             self.held[alert] = when
+            if when is not None:
+                self.decided_at[alert] = now
 
     def travel(self, sample, fix):
         speed, now = sample.get("speed"), sample["at"]
@@ -223,7 +226,7 @@ class Car:
 
 
 def late_pairs(events, raised, live, gap_end):
-    """Late changes come in pairs, so that the present state of each alert stays as it is.
+    """Late changes come in pairs, unless the condition has been null since the gap.
 
     `raised` has the alerts that were open at the end of the gap.
     """
@@ -233,6 +236,11 @@ def late_pairs(events, raised, live, gap_end):
             at, kind, _ = changes[-1]
             if at >= gap_end or (kind == "raised") == (alert in raised):
                 changes.pop()
+            elif live.decided_at.get(alert, 0) < gap_end:
+                live.due.pop(alert, None)
+                live.raised.pop(alert, None)
+                if kind == "raised":
+                    live.raised[alert] = at
             elif alert == "stays-at-site" and live.joins(alert, at, gap_end):
                 changes.pop()
             else:
