@@ -92,11 +92,14 @@ class Fleet:
             path = re.sub("{device}|{client_id}", self.cars[0], route)
             path = path.replace("{id}", "c" if "campaigns" in route else "campaign-c")
             path = re.sub("{.*?}", "theft", path.replace("{stream}", "telemetry"))
-            yield f"{path}?{self.sender()}" if route == "/v1/commands" else path
+            queries = {"/v1/commands": self.sender(), "/v1/unknown-names": "where=lat%3E0"}
+            yield f"{path}?{queries[route]}" if route in queries else path
 
     def is_complete(self, path, status, body):
         """Fails if the answer lacks something and does not say so."""
         if status == 503 or (body.get("missing") and body["missing_lanes"]):
+            return False
+        if "not checked" in str(body.get("warnings")):
             return False
         assert (status, digest(path, body)) == self.expected[path], (path, body)
         return True
