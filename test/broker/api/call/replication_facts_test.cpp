@@ -25,6 +25,7 @@ TEST_CASE("A cluster is healthy only when nothing has yet to move", "[api]") {
   for (MemberFacts& each : members) each.linked = true;
   ReplicationStatus status;
   status.has_majority = status.are_roles_known = true;
+  status.may_lead = {1, 2, 3};
   status.groups.assign(cluster::group_count, {1, {1, 2, 3}, {1, 2, 3}, true});
   CHECK(cluster_state(members, status, false) == "healthy");
   CHECK(cluster_state(members, std::nullopt, false) == "healthy");
