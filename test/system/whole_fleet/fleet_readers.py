@@ -101,6 +101,8 @@ def states(read, model):
         assert state["desired"] == state["delta"] == device.desired
     latitudes = {name: device.reported["lat"] for name, device in model.devices.items()}
     assert table(read.get("positions")["positions"], "id", "lat") == latitudes
+    assert read.get("unknown-names?where=lat%3E0")["warnings"] == []
+    assert "latt" in read.get("unknown-names?where=latt%3E0")["warnings"][0]
     device = read.sample()
     assert modelled(read.json("devices state", device.name)["reported"]) == device.reported
 
