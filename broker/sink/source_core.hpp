@@ -8,9 +8,9 @@
 // Owned by:   its edge (broker/sink/kafka/source_link.hpp) or a test.
 // Bounded by: records_max under way; beyond it asks for no more.
 //
-// A record that could not be stored is read again, with all that was behind it in its partition,
-// once nothing of that is under way: a later one never goes first. Whenever reading begins or
-// begins again, a PositionCheck comes first.
+// A record that could not be stored is read again, with the later ones of its partition, once none
+// of them is in flight. That keeps their order. Each start or restart of reading begins with a
+// PositionCheck.
 #pragma once
 
 #include <deque>
