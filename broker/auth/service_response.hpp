@@ -13,13 +13,13 @@
 namespace naru::broker {
 
 enum class BodyVerdict : std::uint8_t {
-  no_denial,
+  approval,
   denial,
-  unknown,  // A truncated JSON object, whose missing part may hold a denial.
+  unknown,  // Truncated, malformed, or in no known form.
 };
 
 // `is_truncated`: `body` is only the start of the response's body.
-// deploy/guide/access-reference.md lists the forms of a denial.
+// deploy/guide/access-reference.md lists the forms.
 BodyVerdict read_body_verdict(BytesView body, bool is_truncated);
 
 }  // namespace naru::broker
