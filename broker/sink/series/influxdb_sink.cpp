@@ -8,6 +8,7 @@
 #include "broker/sink/record_json.hpp"
 #include "broker/sink/series/influx_schema.hpp"
 #include "broker/sink/series/point_layout.hpp"
+#include "broker/sink/series/shared_series.hpp"
 #include "broker/text/json/number_text.hpp"
 #include "broker/text/percent.hpp"
 #include "broker/text/utf8.hpp"
@@ -93,7 +94,8 @@ class InfluxDb final : public SinkService {
       : urls_(make_influx_urls(setup)),
         layout_(setup, "measurement"),
         limits_(setup.limits()),
-        schema_(setup.sink) {}
+        schema_(setup.sink),
+        shared_series_(setup.sink) {}
 
   ServiceTraits traits() const override {
     return {.target = urls_.write.text(), .limits = limits_, .reads_fields = true};
@@ -105,6 +107,7 @@ class InfluxDb final : public SinkService {
     if (step && point.name.starts_with('#')) {
       return Error{Errc::invalid, "a measurement cannot start with '#', which begins a comment"};
     }
+    if (step && point.time_ns) shared_series_.separate(point, record.key, *point.time_ns);
     if (step) step = append_line_name(out, point.name, ", ");
     for (const auto& [name, value] : point.tags) {
       if (step) step = append_line_name(out.append(",").append(name) += '=', value, ",= ");
@@ -211,6 +214,7 @@ class InfluxDb final : public SinkService {
   const PointLayout layout_;
   const BatchLimits limits_;
   InfluxSchema schema_;
+  mutable SharedSeries shared_series_;  // Only encode() uses it.
 };
 
 }  // namespace

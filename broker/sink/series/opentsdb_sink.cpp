@@ -6,6 +6,7 @@
 
 #include "broker/sink/record_json.hpp"
 #include "broker/sink/series/point_layout.hpp"
+#include "broker/sink/series/shared_series.hpp"
 
 namespace naru::broker {
 namespace {
@@ -26,10 +27,9 @@ void append_tsdb_name(Bytes& out, BytesView name) {
 }
 
 // Returns all of a data point after its value. The points of a record share it.
-Bytes data_point_end(const SeriesPoint& point, const SinkRecord& record) {
+Bytes data_point_end(const SeriesPoint& point, std::uint64_t millis) {
   Bytes text = R"(,"timestamp":)";
-  append_decimal(text, point.time_ns ? (*point.time_ns + 500'000) / 1'000'000
-                                     : record.message->view().stamp.received_at);
+  append_decimal(text, millis);
   text += R"(,"tags":{)";
   for (const auto& [name, value] : point.tags) {
     append_tsdb_name(text += '"', name);
@@ -84,7 +84,8 @@ class OpenTsdb final : public SinkService {
   explicit OpenTsdb(ServiceSetup& setup)
       : url_(setup.url("url").below("/api/put", "details&sync")),
         layout_(setup, "metric"),
-        limits_(setup.limits()) {}
+        limits_(setup.limits()),
+        shared_series_(setup.sink) {}
 
   ServiceTraits traits() const override {
     ServiceTraits traits{.target = url_.origin(), .limits = limits_, .reads_fields = true};
@@ -96,11 +97,17 @@ class OpenTsdb final : public SinkService {
     SeriesPoint point;
     if (const auto made = layout_.make(record, point); !made) return made;
     if (point.tags.empty()) return Error{Errc::invalid, "OpenTSDB needs at least one tag"};
-    const Bytes end = data_point_end(point, record);
+    std::erase_if(point.fields, [](const auto& field) {
+      return field.second.kind != JsonSpan::Kind::number &&
+             field.second.kind != JsonSpan::Kind::boolean;
+    });
+    const std::uint64_t millis = point.time_ns ? (*point.time_ns + 500'000) / 1'000'000
+                                               : record.message->view().stamp.received_at;
+    shared_series_.separate(point, record.key, millis);
+    const Bytes end = data_point_end(point, millis);
     BytesView separator;
     for (const auto& [name, value] : point.fields) {
       const bool is_boolean = value.kind == JsonSpan::Kind::boolean;
-      if (value.kind != JsonSpan::Kind::number && !is_boolean) continue;
       append_tsdb_name(out.append(separator) += R"({"metric":")", point.name);
       append_tsdb_name(out += '.', name);
       const BytesView truth = value.raw == "true" ? "1" : "0";
@@ -133,6 +140,7 @@ class OpenTsdb final : public SinkService {
   const HttpUrl url_;
   const PointLayout layout_;
   const BatchLimits limits_;
+  mutable SharedSeries shared_series_;  // Only encode() uses it.
 };
 
 }  // namespace

@@ -378,3 +378,18 @@ def test_times_keep_their_nanoseconds(destination, start_broker, join) -> None:
     publish_all(join(broker), [{"at": at, "v": 1} for at in times.values()])
     await_drained(broker)
     assert [point["time"] - start for point in database.points()] == list(times)
+
+
+@pytest.mark.parametrize("kind", ["influxdb", "opentsdb"])
+def test_only_keys_that_would_overwrite_each_other_get_a_tag(kind: str, destination, start_broker,
+                                                             join) -> None:
+    target = destination(kind)
+    time = "time ${1800000000 + n}" if kind == "influxdb" else ""
+    broker = start_broker("", target.sections("tag site ${site}\nfields v as value\n" + time))
+    # Key c corrects its value, and key d repeats it.
+    for key, site, value in [("a", "x", 1), ("b", "x", 2), ("c", "y", 3), ("c", "y", 4),
+                             ("d", "y", 4)]:
+        report(broker, join, [key], n=0, site=site, v=value)
+    assert sorted((each["value"], each.get("naru_key") or "") for each in target.points()) == [
+        (1, ""), (2, "b"), (4, "")]
+    wait_until(lambda: "sink_series_shared" in broker.log())
