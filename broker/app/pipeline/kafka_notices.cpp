@@ -1,6 +1,7 @@
 #include "broker/app/pipeline/kafka_notices.hpp"
 
 #include "broker/sink/kafka/kafka_scram.hpp"
+#include "broker/sink/kafka/kafka_topic_ids.hpp"
 
 namespace naru::broker {
 
@@ -13,7 +14,14 @@ std::vector<Problem> notices_of_kafka(const Config& config) {
         notice_at(section.places, "sasl_mechanism", kind + " " + section.name + ": " + defect));
   };
   for (const SinkConfig& sink : config.sinks) check("sink", sink);
-  for (const SourceConfig& source : config.sources) check("source", source);
+  for (const SourceConfig& source : config.sources) {
+    check("source", source);
+    if (!crashes_on_new_topic_id()) continue;
+    notices.push_back(notice_at(source.places, "from",
+                                "source " + source.name +
+                                    ": librdkafka 2.4 can crash narud if the topic is deleted and "
+                                    "created again; install librdkafka 2.5 or later"));
+  }
   return notices;
 }
 

@@ -32,6 +32,10 @@ bool pins_topic_ids() {
   return rd_kafka_version() >= 0x02050000 && rd_kafka_version() < 0x020a0000;
 }
 
+bool crashes_on_new_topic_id(int version) { return version >> 16 == 0x0204; }
+
+bool crashes_on_new_topic_id() { return crashes_on_new_topic_id(rd_kafka_version()); }
+
 bool undo_topic_id_change(std::string_view log_line) {
   auto [old_id, new_id] = std::exchange(last_formatted_ids, {});
   if (!pins_topic_ids() || old_id == nullptr) return false;

@@ -20,6 +20,9 @@ namespace naru::broker {
 // Returns true if the loaded librdkafka needs and allows the workaround. A client must then have
 // debug=metadata, and its log callback must call undo_topic_id_change().
 bool pins_topic_ids();
+// Returns true if this rd_kafka_version() needs the workaround and does not allow it.
+bool crashes_on_new_topic_id(int version);
+bool crashes_on_new_topic_id();  // Of the loaded librdkafka.
 // Returns true if the log line reported a recreated topic. The client keeps the old id.
 bool undo_topic_id_change(std::string_view log_line);
 
