@@ -10,15 +10,21 @@
 
 namespace naru::broker {
 
+// Returns the Unix milliseconds of a text that parse_time_text() accepts. Otherwise makes `value` a
+// number if it is the text of a Unix time.
+inline std::optional<std::int64_t> read_time_text(Value& value, const LocalTime& local) {
+  if (value.kind != Value::Kind::text) return std::nullopt;
+  if (const auto millis = parse_time_text(value.text, local)) return millis;
+  if (parse_time_text(value.text)) return std::nullopt;  // Its zone is unknown.
+  value.is_cell = true;
+  value = number_in_cell(value);
+  return std::nullopt;
+}
+
 // Accepts the texts of parse_time_text(), and Unix times in seconds, milliseconds, microseconds or
 // nanoseconds, also as text. Each limit is the year 5138 in its unit, and 1973 in the next.
 inline std::optional<double> unix_millis_of(Value value, const LocalTime& local = {}) {
-  if (value.kind == Value::Kind::text) {
-    if (const auto millis = parse_time_text(value.text, local)) return static_cast<double>(*millis);
-    if (parse_time_text(value.text)) return std::nullopt;  // Its zone is unknown.
-    value.is_cell = true;
-    value = number_in_cell(value);
-  }
+  if (const auto millis = read_time_text(value, local)) return static_cast<double>(*millis);
   if (!value.is_number()) return std::nullopt;
   const double number = value.number();
   if (number < 1e11) return number * 1e3;

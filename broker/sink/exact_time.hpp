@@ -42,7 +42,8 @@ inline BytesView fraction_of_seconds(BytesView time) {
 // negative number.
 inline std::optional<ExactTime> exact_unix_time(const Value& number) {
   if (!number.is_number() || number.number() < 0 || number.number() >= 1e20) return std::nullopt;
-  Bytes digits{number.text};
+  Bytes digits =
+      number.kind == Value::Kind::integer ? std::to_string(number.integer) : Bytes{number.text};
   if (digits.empty() || digits.find_first_of("eE") != Bytes::npos) {
     std::array<char, 64> plain{};
     std::to_chars(plain.begin(), plain.end() - 1, number.number(), std::chars_format::fixed);
@@ -58,12 +59,9 @@ inline std::optional<ExactTime> exact_unix_time(const Value& number) {
 }
 
 inline std::optional<ExactTime> exact_time_of(Value value, const LocalTime& local) {
-  if (value.kind != Value::Kind::text) return exact_unix_time(value);
-  if (const auto millis = parse_time_text(value.text, local))
+  if (const auto millis = read_time_text(value, local))
     return ExactTime{*millis, read_padded_digits(fraction_of_seconds(value.text), 9) % 1'000'000};
-  if (parse_time_text(value.text)) return std::nullopt;  // Its zone is unknown.
-  value.is_cell = true;
-  return exact_unix_time(number_in_cell(value));
+  return exact_unix_time(value);
 }
 
 }  // namespace naru::broker
