@@ -33,6 +33,7 @@ struct BatchItem {
   Fate fate = Fate::pending;
   std::uint64_t key_hash = 0;
   std::uint64_t origin = 0;  // The low half of the id of the node that received it.
+  std::uint64_t run = 0;     // As in SinkRecord.
   WallMillis received_at = 0;
   std::uint64_t committed = 0;  // The sink has committed at least this offset in the lane.
   Bytes data{};                 // As the service encodes it. After reject(), the reason.

@@ -55,20 +55,37 @@ std::optional<DeliveryMark> DeliveryMark::parse(BytesView text) {
       numbers[0], numbers[1], {numbers.begin() + 2, numbers.end()}, static_cast<RewindId>(id[0])};
 }
 
+boost::container::static_vector<MarkSource, 2> sources_of(const BatchItem& item) {
+  boost::container::static_vector<MarkSource, 2> sources;
+  sources.push_back(source_of(item));
+  if (item.run != 0) sources.push_back(shared_source_of(item));
+  return sources;
+}
+
 Bytes source_text(MarkSource source) {
-  return std::to_string(source.first) + ' ' + std::to_string(source.second);
+  Bytes text = std::to_string(source.lane) + ' ' + std::to_string(source.node);
+  if (source.run != 0) text.append(" ").append(std::to_string(source.run));
+  return text;
 }
 
 std::optional<MarkSource> parse_source(BytesView text) {
   const std::vector<std::uint64_t> numbers = parse_mark_numbers(text);
-  if (numbers.size() != 2 || numbers[0] >= cluster::lane_count) return std::nullopt;
-  return MarkSource{static_cast<LaneId>(numbers[0]), numbers[1]};
+  const bool has_run = numbers.size() == 3;
+  if ((numbers.size() != 2 && !has_run) || numbers[0] >= cluster::lane_count) return std::nullopt;
+  return MarkSource{static_cast<LaneId>(numbers[0]), numbers[1], has_run ? numbers[2] : 0};
+}
+
+bool is_covered(const DeliveryMarks& marks, const BatchItem& item) {
+  const auto sources = sources_of(item);
+  return std::any_of(sources.begin(), sources.end(), [&](const MarkSource& source) {
+    const auto mark = marks.find(source);
+    return mark != marks.end() && mark->second.covers(item);
+  });
 }
 
 void skip_covered(const DeliveryMarks& marks, std::span<BatchItem> items) {
   for (BatchItem& item : items) {
-    const auto mark = marks.find(source_of(item));
-    if (mark != marks.end() && mark->second.covers(item)) item.fate = BatchItem::Fate::delivered;
+    if (is_covered(marks, item)) item.fate = BatchItem::Fate::delivered;
   }
 }
 

@@ -7,6 +7,9 @@
 // A source is a lane and the node that received the message. Node ids are random, so a new store or
 // another cluster, whose offsets begin at 1 again, never takes these marks for its own.
 //
+// Each run of offsets (offset_gaps.hpp) is a source too. A restore begins a new run, and a mark in
+// that run says nothing about the records that another backup has at lower offsets.
+//
 // No IO. Values.
 #pragma once
 
@@ -14,6 +17,8 @@
 #include <optional>
 #include <span>
 #include <vector>
+
+#include <boost/container/static_vector.hpp>
 
 #include "broker/sink/batch_queue.hpp"
 
@@ -38,13 +43,26 @@ struct DeliveryMark {
   static std::optional<DeliveryMark> parse(BytesView text);
 };
 
-using MarkSource = std::pair<LaneId, std::uint64_t>;
+struct MarkSource {
+  LaneId lane = 0;
+  std::uint64_t node = 0;
+  std::uint64_t run = 0;  // Below format version 4, all runs share the mark of run 0.
+
+  auto operator<=>(const MarkSource&) const = default;
+};
 using DeliveryMarks = std::map<MarkSource, DeliveryMark>;
 
-inline MarkSource source_of(const BatchItem& item) { return {item.place.lane, item.origin}; }
-Bytes source_text(MarkSource source);  // "LANE NODE"
+// Returns the source whose mark the item is added to.
+inline MarkSource source_of(const BatchItem& item) {
+  return {item.place.lane, item.origin, item.run};
+}
+inline MarkSource shared_source_of(const BatchItem& item) { return {item.place.lane, item.origin}; }
+// Returns the sources whose marks can cover the item.
+boost::container::static_vector<MarkSource, 2> sources_of(const BatchItem& item);
+Bytes source_text(MarkSource source);  // "LANE NODE [RUN]"
 std::optional<MarkSource> parse_source(BytesView text);
 
+bool is_covered(const DeliveryMarks& marks, const BatchItem& item);
 // Sets the fate of the items that the marks cover to delivered.
 void skip_covered(const DeliveryMarks& marks, std::span<BatchItem> items);
 

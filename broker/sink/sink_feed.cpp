@@ -25,6 +25,7 @@ SinkFeed::SinkFeed(const SinkLane& lane, SinkLoad& load)
       end_(std::max(lane.end, base_)),
       committed_(lane.next == 0 ? base_ : lane.next),
       gaps_(lane.gaps),
+      marks_runs_(lane.marks_runs),
       since_(lane.since) {}
 
 SinkFeed::~SinkFeed() {
@@ -44,6 +45,7 @@ std::uint64_t SinkFeed::update(const SinkLane& lane) {
   end_ = std::max(lane.end, next_);
   since_ = lane.since;
   gaps_ = lane.gaps;
+  marks_runs_ = lane.marks_runs;
   return rows_.empty() ? jump(gaps_.next(std::max(lane.first, next_))) : 0;
 }
 

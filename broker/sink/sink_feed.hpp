@@ -64,6 +64,7 @@ struct SinkLane {
   SinkWriter writer{};
   bool is_unclaimed = false;  // It counts towards the lag, but its records must not be sent yet.
   RewindId rewind = 0;
+  bool marks_runs = false;  // Set once every node can read a DeliveryMark that names a run.
 };
 
 // Returns the offset at which the sink continues. Retention may have deleted that record.
@@ -131,6 +132,9 @@ class SinkFeed {
   SinkParcel parcel_at(std::uint64_t offset) const {
     return rows_.at(static_cast<std::size_t>(offset - base_)).parcel;
   }
+  std::uint64_t run_of(std::uint64_t offset) const {
+    return marks_runs_ ? gaps_.run_of(offset) : 0;
+  }
   std::uint64_t behind() const { return gaps_.count(done_, end_); }
   std::optional<WallMillis> oldest() const;  // Of what is behind.
 
@@ -154,6 +158,7 @@ class SinkFeed {
   std::uint64_t committed_ = 1;
   std::uint64_t parts_ = 0, bytes_ = 0;  // Of rows_.
   OffsetGaps gaps_;  // rows_ never spans one: the feed crosses it when all before is committed.
+  bool marks_runs_;  // As in SinkLane.
   WallMillis since_ = 0;
   bool at_gap_ = false;  // Records are missing behind next_.
 };

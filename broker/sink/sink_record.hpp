@@ -39,6 +39,7 @@ struct SinkRecord {
   Bytes fault{};                      // Why there is none.
   std::vector<std::pair<Bytes, Bytes>> headers{};  // Name and value.
   RecordZones::Zone zone{};                        // Of the times in the payload that state none.
+  std::uint64_t run = 0;                           // Of its offset; see MarkSource.
 };
 
 // Of those that one record of the stream has become.

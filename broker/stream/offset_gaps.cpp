@@ -36,6 +36,11 @@ std::uint64_t offset_after_loss(WallMillis now, std::uint64_t last) {
   return by_clock > last ? by_clock : last + skip_without_clock;
 }
 
+WallMillis time_of_loss(std::uint64_t floor, WallMillis latest) {
+  const WallMillis at = offset_epoch + floor / offsets_per_milli;
+  return floor != 0 && at <= latest ? at : 0;
+}
+
 std::optional<OffsetGaps> OffsetGaps::parse(BytesView text) {
   OffsetGaps parsed;
   while (!text.empty()) {
@@ -81,6 +86,11 @@ std::uint64_t OffsetGaps::previous(std::uint64_t offset) const {
     if (offset >= gap.from && offset < gap.to) return gap.from - 1;
   }
   return offset;
+}
+
+std::uint64_t OffsetGaps::run_of(std::uint64_t offset) const {
+  const auto later = std::ranges::upper_bound(gaps_, offset, {}, &Gap::to);
+  return later == gaps_.begin() ? 0 : (later - 1)->to;
 }
 
 std::uint64_t OffsetGaps::count(std::uint64_t from, std::uint64_t to) const {

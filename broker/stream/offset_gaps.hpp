@@ -27,6 +27,9 @@ inline constexpr BytesView gaps_consumer{"\0\0gaps", 6};
 // Returns an offset above all that a lost part of the log has used. `last` is the highest offset
 // that the lane still knows.
 std::uint64_t offset_after_loss(WallMillis now, std::uint64_t last);
+// The inverse: returns when a lane with this offset floor last continued after a loss. Returns 0 if
+// it never did, or if that time is after `latest` and so comes from a wrong clock.
+WallMillis time_of_loss(std::uint64_t floor, WallMillis latest);
 
 class OffsetGaps {
  public:
@@ -46,6 +49,9 @@ class OffsetGaps {
   // These return `offset` if it is in no gap; otherwise the offset after or before its gap.
   std::uint64_t next(std::uint64_t offset) const;
   std::uint64_t previous(std::uint64_t offset) const;
+  // A run is the offsets between two gaps. Returns the first offset of the run, or 0 before any
+  // gap.
+  std::uint64_t run_of(std::uint64_t offset) const;
   // Returns the number of records in [from, to).
   std::uint64_t count(std::uint64_t from, std::uint64_t to) const;
   // Returns the offset that follows `records` records from `from`.

@@ -83,8 +83,10 @@ enum class Feature : std::uint8_t {
   resting_groups,  // An idle Raft group sends heartbeats.
   entry_batches,   // Each Append carries its own entries, and each replica compresses them.
   joined_reports,  // A stream record and a report of one message are two hops and two units.
+  run_marks,       // One mark in S3 or PostgreSQL covers offsets from before and after a restore.
   redriven_parts,  // A redrive sends a sink all parts of a split record.
   damage_reports,  // A damaged replica is erased before the leader has read its own copy.
+  definition_versions,
 };
 
 struct FeatureRow {
@@ -149,8 +151,10 @@ inline constexpr auto feature_table = std::to_array<FeatureRow>({
     {Feature::resting_groups, 4, "reporting idle Raft groups"},
     {Feature::entry_batches, 4, "replicating the entries of many lanes as one batch"},
     {Feature::joined_reports, 4, "joining a report to its stream record"},
+    {Feature::run_marks, 4, "a sink's mark for each run of offsets"},
     {Feature::redriven_parts, 4, "a redrive of some parts of a record"},
     {Feature::damage_reports, 4, "reporting damaged replicas to peers"},
+    {Feature::definition_versions, 4, "if_version for a definition"},
 });
 
 static_assert(

@@ -127,8 +127,8 @@ std::vector<std::string> Sinks::apply(const std::vector<SinkConfig>& sinks) {
     }
     const std::lock_guard lock{running_mutex_};
     std::erase_if(running_, [&](const Running& other) { return other.link == each.link; });
-    // The stopped link stays, without a configuration, so that facts() still counts its loss.
-    if (each.link->facts().counters.lost != 0) running_.emplace_back().link = each.link;
+    if (const std::uint64_t lost = each.link->facts().counters.lost; lost != 0)
+      earlier_losses_[each.config.name] += lost;
   }
   for (const SinkConfig& one : sinks) {
     if (!find(one.name)) start_one(one);
@@ -141,9 +141,7 @@ std::vector<std::string> Sinks::apply(const std::vector<SinkConfig>& sinks) {
 
 std::vector<Sinks::Running> Sinks::running() const {
   const std::lock_guard lock{running_mutex_};
-  std::vector<Running> configured = running_;
-  std::erase_if(configured, [](const Running& each) { return each.config.name.empty(); });
-  return configured;
+  return running_;
 }
 
 std::shared_ptr<SinkLink> Sinks::find(std::string_view name) const {
@@ -248,10 +246,9 @@ std::vector<SinkFacts> Sinks::facts() const {
     if (sink.state != SinkCore::State::paused) sink.state = SinkCore::State::stalled;
   }
   const std::lock_guard lock{running_mutex_};
-  for (const Running& each : running_) {
-    if (!each.config.name.empty()) continue;
-    const auto successor = std::ranges::find(facts, each.link->identity().name, &SinkFacts::name);
-    if (successor != facts.end()) successor->counters.lost += each.link->facts().counters.lost;
+  for (SinkFacts& sink : facts) {
+    const auto earlier = earlier_losses_.find(sink.name);
+    if (earlier != earlier_losses_.end()) sink.counters.lost += earlier->second;
   }
   return facts;
 }
@@ -268,6 +265,8 @@ void Sinks::look_at_lanes(const SinkIdentity& sink,
       if (waits) return all->add({});
       LaneStreams& streams = core.lanes().streams();
       std::vector<SinkLane> lanes = streams.sink_lanes(sink.stream, sink.name);
+      for (SinkLane& lane : lanes)
+        lane.marks_runs = core.settings().cluster.supports(Feature::run_marks);
       const std::vector<SinkClaim> starts = starting_positions(lanes, node_.is_replicated);
       if (starts.empty()) return all->add(std::move(lanes));
       // The sink gets the lanes afterwards, so a starting position cannot replace a later one.

@@ -8,6 +8,7 @@
 // Bounded by: the configuration.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -83,6 +84,8 @@ class Sinks final : public SinkHost {
   std::vector<Bytes> hung_;  // Sinks whose threads were abandoned. They stay in running_.
   mutable std::mutex running_mutex_;
   std::vector<Running> running_;
+  // By sink, the records that its stopped links have lost. Guarded like running_.
+  std::map<Bytes, std::uint64_t> earlier_losses_;
   std::mutex paused_mutex_;
   storage::Definitions cluster_pauses_;  // By sink. Guarded like paused_.
   // Set from the start of a replicated node until end_wait(). It may have missed a pause.

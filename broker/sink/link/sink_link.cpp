@@ -233,8 +233,10 @@ void SinkLink::perform(const SinkCore::Read& read) {
       filter_.select_parts(place, row, records);
     }
     if (!core_.take(place, parcel_of(records), host_.now())) break;
-    for (const SinkRecord& each : records)
+    for (SinkRecord& each : records) {
+      each.run = core_.feeds().at(place.lane).run_of(place.offset);
       target_->send({place.lane, place.offset, place.rewind, each.part}, each);
+    }
   }
   if (!at->status()) return core_.on_failed("the store cannot be read", host_.now());
   core_.on_read(read, !at->valid());

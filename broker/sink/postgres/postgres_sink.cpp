@@ -160,8 +160,8 @@ class Postgres final : public SinkService {
     DeliveryMarks after;
     Bytes rows, resent_rows;
     for (const BatchItem& item : items) {
+      if (is_covered(*before, item)) continue;
       const auto old = before->find(source_of(item));
-      if (old != before->end() && old->second.covers(item)) continue;
       const bool is_resent = write == Write::missing_rows && sent->has(item);
       if (!is_rejected) (is_resent ? resent_rows : rows) += item.data;
       const auto [mark, is_new] = after.try_emplace(source_of(item));
@@ -186,10 +186,14 @@ class Postgres final : public SinkService {
   struct SentMarks {
     DeliveryMarks stored, changed;
     bool has(const BatchItem& item) const {
-      const DeliveryMarks& marks = changed.contains(source_of(item)) ? changed : stored;
-      const auto mark = marks.find(source_of(item));
-      return mark != marks.end() && item.place.offset < mark->second.next &&
-             item.received_at <= mark->second.latest;
+      for (const MarkSource& source : sources_of(item)) {
+        const DeliveryMarks& marks = changed.contains(source) ? changed : stored;
+        const auto mark = marks.find(source);
+        if (mark != marks.end() && item.place.offset < mark->second.next &&
+            item.received_at <= mark->second.latest)
+          return true;
+      }
+      return false;
     }
   };
   Result<SentMarks> read_sent_marks(std::span<const BatchItem> items, const DeliveryMarks& marks) {
@@ -199,11 +203,13 @@ class Postgres final : public SinkService {
     if (!stored) return stored.error();
     sent.stored = std::move(*stored);
     for (const BatchItem& item : items) {
-      const auto mark = marks.find(source_of(item));
-      if (mark == marks.end() || mark->second.rewind == item.place.rewind) continue;
-      const auto old = sent.stored.find(mark->first);
-      if (old == sent.stored.end() || old->second.next < mark->second.next)
-        sent.changed[mark->first] = {mark->second.next, mark->second.latest};
+      for (const MarkSource& source : sources_of(item)) {
+        const auto mark = marks.find(source);
+        if (mark == marks.end() || mark->second.rewind == item.place.rewind) continue;
+        const auto old = sent.stored.find(mark->first);
+        if (old == sent.stored.end() || old->second.next < mark->second.next)
+          sent.changed[mark->first] = {mark->second.next, mark->second.latest};
+      }
     }
     return sent;
   }
@@ -230,8 +236,9 @@ class Postgres final : public SinkService {
     DeliveryMarks marks;
     std::vector<Bytes> sources;
     for (const BatchItem& item : items) {
-      if (marks.try_emplace(source_of(item)).second)
-        sources.push_back(source_text(source_of(item)));
+      for (const MarkSource& source : sources_of(item)) {
+        if (marks.try_emplace(source).second) sources.push_back(source_text(source));
+      }
     }
     marks.clear();
     const auto found = connection_.run("SELECT source, mark FROM " + table_.offsets_name() +

@@ -27,14 +27,14 @@ BatchItems first_partition(std::span<BatchItem> items, const Bytes& pattern, Byt
   std::set<MarkSource> ended;
   std::map<WallMillis, bool> matches_by_second;  // strftime() is slow.
   for (BatchItem& item : items) {
-    if (item.fate != BatchItem::Fate::pending || ended.contains(source_of(item))) continue;
+    if (item.fate != BatchItem::Fate::pending || ended.contains(shared_source_of(item))) continue;
     if (chosen.empty()) partition = format_utc(pattern, item.received_at);
     const auto [matches, is_new] = matches_by_second.try_emplace(item.received_at / 1000);
     if (is_new) matches->second = format_utc(pattern, item.received_at) == partition;
     if (matches->second) {
       chosen.push_back(&item);
     } else {
-      ended.insert(source_of(item));
+      ended.insert(shared_source_of(item));
     }
   }
   return chosen;

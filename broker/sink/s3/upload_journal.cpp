@@ -30,7 +30,11 @@ void UploadJournal::settle(const Bytes& key, bool has_records) {
 
 std::vector<Bytes> UploadJournal::uploads_in_doubt(std::span<const BatchItem> items) {
   std::map<MarkSource, std::uint64_t> first_offsets;
-  for (const BatchItem& item : items) first_offsets.try_emplace(source_of(item), item.place.offset);
+  for (const BatchItem& item : items) {
+    first_offsets.try_emplace(source_of(item), item.place.offset);
+    // An offset of a later run does not prove that an upload with the shared mark was stored.
+    if (item.run != 0) first_offsets[shared_source_of(item)] = 0;
+  }
   std::vector<Bytes> keys;
   for (auto& [key, announced] : uploads) {
     bool is_in_doubt = false;

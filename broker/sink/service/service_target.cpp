@@ -67,6 +67,7 @@ void ServiceTarget::send(SinkPlace place, const SinkRecord& record) {
                  .parts = keeps_records_whole_ ? record.parts : 1,
                  .key_hash = std::hash<Bytes>{}(record.key),
                  .origin = message.origin.node & origin_node_mask,
+                 .run = record.run,
                  .received_at = message.stamp.received_at,
                  .committed = committed_.at(place.lane),
                  .data = encoding_.data};  // A copy has no spare capacity.
