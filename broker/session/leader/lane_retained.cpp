@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "broker/mqtt/routing/origin_node.hpp"
 #include "broker/session/context/planted_fault.hpp"
 #include "broker/session/context/retained_search.hpp"
 #include "cluster/lanes/lane_id.hpp"
@@ -20,15 +21,30 @@ constexpr unsigned count_bits = 12;      // Changes in one millisecond.
 constexpr WallMillis ahead_most = 60'000;
 constexpr std::size_t walk_topics = 256, walk_bytes = 64u << 10;  // Of one step.
 
+// Returns true if the node of the will's connection has restarted before it received `stored`.
+bool follows_restart(const MessageView& stored, const MessageView& will, bool is_member) {
+  // A single node can renew a will's origin, but its epochs begin with its incarnation.
+  const std::uint64_t run = is_member ? will.origin.incarnation : will.stamp.epoch >> 40;
+  return will.is_will() && !stored.is_will() && is_from_node(stored.origin, will.origin.node) &&
+         stored.origin.incarnation > run;
+}
+
 // A will can be published late, or again after a failover. Its client may have reconnected and
 // replaced the retained message by then. The epoch of a connection that no leader has accepted can
 // be higher than later ones, so the times must agree too, within what clocks may differ.
-bool is_outdated_will(const hop::RetainedPut& put, const RetainedMessage* current) {
+bool is_outdated_will(const hop::RetainedPut& put, const RetainedMessage* current, bool is_member) {
   const MessageView& will = put.message.message->view();
   if (will.stamp.epoch == 0 || will.stamp.publish != 0 || current == nullptr) return false;
   const MessageView& stored = current->message->view();
+  if (follows_restart(stored, will, is_member)) return true;  // Under any client id.
   return stored.sender == will.sender && stored.stamp.epoch > will.stamp.epoch &&
          stored.stamp.received_at + ahead_most > will.stamp.received_at;
+}
+
+// Bounds what a topic's retained message can grow to while there is no space.
+bool fits_in_place(const Message& message, const Message& replaced) {
+  constexpr std::size_t always_fits = 4'096;
+  return message.encoded().size() <= std::max(always_fits, replaced.encoded().size());
 }
 
 }  // namespace
@@ -261,13 +277,16 @@ void LaneRetained::on(hop::RetainedPut& put) {
   if (context_.units.is_behind_failed(put.reply)) return context_.units.refuse(put.reply);
   // A topic that has none is cleared on disk all the same: what cleared it in memory may still be
   // on its way there.
-  const bool clears = message->view().payload.empty();
+  bool clears = message->view().payload.empty();
   if (!clears && !context_.room.sessions) {
-    ++context_.counters.refused_disk_full;
-    return context_.units.refuse(put.reply);
+    // A message with QoS 0 is never sent again, so the one that it replaces must not stay.
+    const RetainedMessage* const replaced = message->view().qos == 0 ? index_.find(topic) : nullptr;
+    clears = replaced == nullptr || !fits_in_place(*message, *replaced->message);
+    if (clears) ++context_.counters.refused_disk_full;
+    if (replaced == nullptr) return context_.units.refuse(put.reply);
   }
   const RetainedMessage* const known = put.repeat == Repeat::none ? nullptr : index_.find(topic);
-  if (is_outdated_will(put, known) ||
+  if (is_outdated_will(put, known, context_.settings.cluster.member != 0) ||
       (put.repeat != Repeat::none && std::exchange(made_.put(message->view().origin), true))) {
     // Something newer may have come since: what there is now has to be on disk.
     return write(topic, index_.version_of(topic), known == nullptr ? nullptr : known->message,

@@ -143,6 +143,29 @@ def test_a_will_survives_the_broker_s_crash_and_comes_once(own_broker, join, dia
     assert let_quiet(again) == []
 
 
+@pytest.mark.slow
+def test_a_will_from_before_a_crash_keeps_a_newer_retained_message(own_broker, join):
+    old = [join(own_broker, V5, name, properties=lasting(600),
+                will=Will(f"s/{name}", b"offline", 1, retain=True)) for name in ("back", "gone")]
+    for each in old:
+        each.publish(f"s/{each.client_id}", b"online", 1, retain=True)
+    watcher = join(own_broker, V5, "watcher", clean=False, properties=lasting(600))
+    watcher.subscribe("s/+", 1 | 32)  # Without the retained messages.
+    own_broker.crash_and_restart()
+    device = join(own_broker, V5, "another-id")
+    device.publish("s/back", b"online", 1, retain=True)
+    watcher = join(own_broker, V5, "watcher", clean=False, properties=lasting(600))
+    assert sorted(watcher.take(60).payload for _ in range(3)) == [b"offline", b"offline", b"online"]
+
+    def retained(topic):
+        reader = join(own_broker, V5)
+        reader.subscribe(topic, 1)
+        return reader.take().payload
+
+    wait_until(lambda: retained("s/gone") == b"offline")
+    assert retained("s/back") == b"online"
+
+
 def test_v5_disconnect_with_will_publishes_it(broker, join, unique):
     topic = unique()
     watcher = join(broker, V5)
