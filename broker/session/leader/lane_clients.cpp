@@ -95,6 +95,10 @@ Route LaneClients::route_of(LaneState& lane, BytesView client_id) const {
 void LaneClients::part(LaneState& lane, Session& session) {
   session.connection = 0;
   session.queue.detach();
+  if (!session.work->deferred.empty()) {
+    session.work.edit().deferred.clear();
+    session.work.edit().deferred_bytes = 0;
+  }
   parts_.groups.give_back_lent(lane, session);
   parts_.groups.tell_all(lane, session);
   session.free_unused();

@@ -33,6 +33,21 @@ bool is_queued_at_qos0(const ShardSettings& settings, const Session* session,
   return !session->queue.attached() || session->queue.waiting() > session->queue.in_flight();
 }
 
+// Returns true if a QoS 0 message could overtake an older message of its topic.
+bool could_overtake(const Session& session, const MessageView& view, std::uint8_t options) {
+  if (session.work->deferred.empty() && !session.queue.has_unsent_through(session.queue.reserved()))
+    return false;
+  // A group has its own order. The broker's deltas and jobs could be withdrawn while they wait.
+  if ((options & (lent_flag | member_flag)) != 0 ||
+      (view.stamp.publish == 0 && view.topic.starts_with('$')))
+    return false;
+  constexpr std::size_t filters_checked_max = 64;
+  return session.filters.size() > filters_checked_max ||
+         std::ranges::any_of(session.filters, [&view](const FilterView& row) {
+           return (row.options & qos_bits) != 0 && mqtt::filter_matches(row.filter, view.topic);
+         });
+}
+
 }  // namespace
 
 // Whether a limit of the session keeps a new message out. Where the
@@ -105,9 +120,16 @@ void LaneQueues::deliver_now(Session& session, const Carried& message, const Del
   if ((delivery.options & member_flag) != 0 &&
       !shares(session.filters, message.message->view().topic))
     return;
-  context_.to_front(session.connection,
-                    hop::QueueDeliver{session.connection, session.epoch, 0, delivery.options, false,
-                                      message, delivery.subscription_ids});
+  hop::QueueDeliver deliver{session.connection,       session.epoch, 0,
+                            delivery.options,         false,         message,
+                            delivery.subscription_ids};
+  if (!could_overtake(session, message.message->view(), delivery.options))
+    return context_.to_front(session.connection, std::move(deliver));
+  DeferredDelivery deferred{session.queue.reserved(), std::move(deliver)};
+  SessionWork& work = session.work.edit();
+  work.deferred_bytes += deferred.bytes();
+  work.deferred.push_back(std::move(deferred));
+  send_deferred(session);
 }
 
 // True when the delivery became a reference in a queue.

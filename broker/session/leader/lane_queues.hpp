@@ -51,6 +51,8 @@ class LaneQueues {
   // It was not written: tried again by retry().
   void cursor_failed(LaneState& lane, SessionNumber number);
   void retry();
+  // Call after LaneState::rewind(): deferred messages may have waited for the failed entries.
+  void on_rewound(LaneState& lane);
   void load(const Arrived& arrived) { note_arrival(arrived.origin, arrived.lane); }
   // Returns the part of dropped_queue_full that is known not to concern a bridge.
   std::uint64_t dropped_for_clients() const { return dropped_for_clients_; }
@@ -74,6 +76,8 @@ class LaneQueues {
                     std::vector<storage::Reference>& references);
   void go_on(Session& session, hop::RetainedRest rest, bool live, std::optional<UnitDraft>& last);
   void deliver_now(Session& session, const Carried& message, const Delivery& delivery);
+  // Sends the deferred QoS 0 messages whose turn has come, and the oldest of too many.
+  void send_deferred(Session& session);
   void on_pubrec(LaneState& lane, Session& session, std::uint64_t number);
   void send_releases(Session& session);
   void pump(LaneState& lane, Session& session);

@@ -51,6 +51,7 @@ void LaneQueues::end_turn() {
     if (session->group) parts_.groups.dispatch(lane, *session);
     if (session->connection != 0 && !has_stopped_) pump(lane, *session);
     if (context_.settings.drop_oldest) drop_oldest(lane, *session);
+    send_deferred(*session);
     if (!session->lent.empty() && session->connection != 0) parts_.groups.settle_lent(*session);
     if (!session->lent.empty() && session->connection == 0)
       parts_.groups.give_back_lent(lane, *session);
@@ -101,9 +102,30 @@ void LaneQueues::stop_sending() {
   });
 }
 
+void LaneQueues::send_deferred(Session& session) {
+  if (session.work->deferred.empty()) return;
+  const std::uint64_t bytes_max =
+      context_.settings.low_memory ? 0 : context_.settings.max_output / 4;
+  SessionWork& work = session.work.edit();
+  while (!work.deferred.empty()) {
+    DeferredDelivery& next = work.deferred.front();
+    if (work.deferred_bytes <= bytes_max && session.queue.has_unsent_through(next.after)) return;
+    work.deferred_bytes -= next.bytes();
+    context_.to_front(session.connection, std::move(next.deliver));
+    work.deferred.pop_front();
+  }
+}
+
+void LaneQueues::on_rewound(LaneState& lane) {
+  for (const auto& [client_id, client] : lane.clients()) {
+    if (client.session) send_deferred(*client.session);
+  }
+}
+
 void LaneQueues::pump(LaneState& lane, Session& session) {
   const std::uint32_t byte_limit = context_.settings.max_inflight_bytes;
   while (const std::uint64_t number = session.queue.next_to_send()) {
+    send_deferred(session);
     if (byte_limit != 0 && session.queue.in_flight_bytes() >= byte_limit) return;
     const SessionQueue::State state = session.queue.at(number).state;
     if (state == SessionQueue::State::waiting) {

@@ -79,7 +79,12 @@ void LaneShard::on_committed(const std::vector<CommitOutcome>& outcomes, LiveSin
   }
   if (!units.failing() || units.awaits_committer()) return;
   // Everything behind the first failure has failed too: what it had reserved is given back.
-  if (!units.is_replicated()) context_.each_lane([](LaneState& lane) { lane.rewind(); });
+  if (!units.is_replicated()) {
+    context_.each_lane([this](LaneState& lane) {
+      lane.rewind();
+      parts_->queues.on_rewound(lane);
+    });
+  }
   units.end_failing();
 }
 

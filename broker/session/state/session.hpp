@@ -17,15 +17,25 @@
 #include "broker/session/hop/hop.hpp"
 #include "broker/session/state/group.hpp"
 #include "broker/session/state/session_queue.hpp"
+#include "storage/base/fifo.hpp"
 #include "storage/base/lazy_map.hpp"
 
 namespace naru::broker {
 
-// What a leader keeps for a session while it changes filters, receives QoS 2 or is in a group.
+// A QoS 0 delivery that waits in memory until the queue is sent through the number `after`.
+struct DeferredDelivery {
+  std::size_t bytes() const { return sizeof(*this) + deliver.message.message->encoded().size(); }
+
+  std::uint64_t after = 0;
+  hop::QueueDeliver deliver;
+};
+
+// What a leader keeps for a session while it changes filters, receives QoS 2, defers QoS 0 or is in
+// a group.
 struct SessionWork {
   bool empty() const {
     return filter_hops.empty() && volatile_inbound.empty() && volatile_bytes == 0 &&
-           receiving.empty() && returns.empty();
+           receiving.empty() && returns.empty() && deferred.empty();
   }
 
   std::vector<std::variant<hop::Subscribe, hop::Unsubscribe>> filter_hops;
@@ -35,6 +45,8 @@ struct SessionWork {
   boost::unordered_flat_set<std::uint16_t> receiving;  // Inbound ids being committed.
   // QoS 2 that it gives back: nobody else may have it before.
   AfterCursor<hop::GroupAnswer> returns;
+  Fifo<DeferredDelivery> deferred;  // For the present connection only.
+  std::size_t deferred_bytes = 0;
 };
 
 // Every replica holds one for each offline device, so rarely used members are allocated on demand.

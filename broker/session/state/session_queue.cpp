@@ -119,6 +119,15 @@ std::uint64_t SessionQueue::next_to_send() const {
   return number;
 }
 
+bool SessionQueue::has_unsent_through(std::uint64_t number) const {
+  // Backwards, because a queue limit leaves a long run of dropped entries at the front.
+  const std::uint64_t next = std::max(backlog_->next, acked_through_ + 1);
+  for (number = std::min(number, reserved_); number >= next; --number) {
+    if (number > last_ || at(number).state != State::done) return true;
+  }
+  return false;
+}
+
 SessionQueue::Entry& SessionQueue::at(std::uint64_t number) {
   return const_cast<Entry&>(std::as_const(*this).at(number));
 }

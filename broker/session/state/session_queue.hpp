@@ -101,6 +101,10 @@ class SessionQueue {
 
   // The next number to send, 0 when the window is full or nothing waits. Skips what is done.
   std::uint64_t next_to_send() const;
+  // Returns true if an entry up to `number`, committed or not, is still to be sent.
+  // REQUIRES: attached().
+  bool has_unsent_through(std::uint64_t number) const;
+  std::uint64_t reserved() const { return reserved_; }
   Entry& at(std::uint64_t number);
   const Entry& at(std::uint64_t number) const;
   const std::vector<std::uint32_t>& subscription_ids(const Entry& entry) const;

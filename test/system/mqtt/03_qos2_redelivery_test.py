@@ -252,6 +252,37 @@ def test_qos0_does_not_wait_for_the_window(broker, join, unique, stored):
     assert {subscriber.expect(Kind.PUBLISH).payload for _ in range(2)} == {b"one", b"free"}
 
 
+def test_qos0_follows_the_queued_messages_of_its_topic(broker, join, unique):
+    topic, other = unique(), unique("other")
+    subscriber = join(broker, V5, **keep(V5, receive_maximum=1))
+    subscriber.subscribe(topic, 1)
+    subscriber.subscribe(other, 0)
+    publisher = join(broker, V5)
+    publisher.publish(topic, b"0", 1)
+    first = subscriber.expect(Kind.PUBLISH)
+    for number, qos in enumerate([1, 0, 1, 0], 1):
+        publisher.publish(topic, str(number), qos)
+    publisher.publish(other, b"free", 0)
+    assert subscriber.take().payload == b"free"
+    subscriber.acknowledge(first)
+    assert [int(subscriber.take().payload) for _ in range(4)] == [1, 2, 3, 4]
+
+
+def test_qos0_goes_ahead_of_a_queue_when_too_much_waits(broker, join, unique):
+    topic = unique()
+    subscriber = join(broker, V5, **keep(V5, receive_maximum=1))
+    subscriber.subscribe(topic, 1)
+    publisher = join(broker, V5)
+    publisher.publish(topic, b"a", 1)
+    first = subscriber.expect(Kind.PUBLISH)
+    publisher.publish(topic, b"b", 1)
+    for letter in b"c", b"d":
+        publisher.publish(topic, letter * 600_000, 0)
+    assert subscriber.take().payload[:1] == b"c"
+    subscriber.acknowledge(first)
+    assert [subscriber.take().payload[:1] for _ in range(2)] == [b"b", b"d"]
+
+
 @pytest.mark.parametrize("stored", [False, True], ids=["clean", "persistent"])
 def test_max_inflight_messages_bounds_what_is_sent(start_broker, join, version, stored):
     broker = start_broker("max_inflight_messages 3")
