@@ -10,6 +10,7 @@
 #include "broker/mqtt/encoder.hpp"
 #include "broker/mqtt/gateway_protocol.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "storage/base/check.hpp"
 
 namespace naru::broker {
 
@@ -83,6 +84,7 @@ void Relay::end(Side side) {
   Leg& it = leg(side);
   it.output.clear();
   it.parked.clear();
+  it.parked_topics.clear();
   it.parked_bytes = 0;
   sent_.clear();
   pace_ = {};
@@ -107,6 +109,7 @@ void Relay::begin_relaying(Instant now, bool has_old_filters) {
 }
 
 bool Relay::has_room(Side from) const {
+  if (from == Side::remote && fetch_.is_loading()) return false;
   const Leg& to = legs_[place(other(from))];
   const Leg& it = legs_[place(from)];
   if (to.output.size() > output_most || it.output.size() > output_most) return false;
@@ -142,16 +145,24 @@ Bytes Relay::on_publish(Side from, const mqtt::Frame& frame, Instant now) {
                        mqtt::not_handed_over);
     return {};
   }
-  if (publish.qos != Qos::at_most_once && is_window_full(from)) return park(from, frame);
+  if (must_park(from, publish)) return park(from, frame, publish.topic);
+  forward(from, publish, frame);
+  return {};
+}
+
+// A resent message keeps the fate of its first attempt, whose QoS 2 exchange must end.
+bool Relay::skip_fetched(const mqtt::Publish& publish, BytesView local_topic) {
+  if (!filters_.is_fetched(publish)) return false;
+  return publish.dup ? leg(Side::remote).answered.contains(publish.packet_id)
+                     : fetch_.skip(local_topic, publish.payload);
+}
+
+void Relay::forward(Side from, const mqtt::Publish& publish, const mqtt::Frame& frame) {
   if (mqtt::has_passed(publish.properties, leg(other(from)).node)) {
     ++counters_.repeated;
-    answer(from, publish);
-    return {};
+    return answer(from, publish);
   }
-  if (from == Side::remote && filters_.is_extra_copy(publish)) {
-    answer(from, publish);
-    return {};
-  }
+  if (from == Side::remote && filters_.is_extra_copy(publish)) return answer(from, publish);
   const auto topic = map_topic(settings_.topics, from, publish.topic);
   if (!topic) {
     drop(from, publish, "no topic line matches it");
@@ -159,16 +170,19 @@ Bytes Relay::on_publish(Side from, const mqtt::Frame& frame, Instant now) {
     drop(from, publish, "the remapped topic is not valid");
   } else if (from == Side::local && mqtt::is_drop_notice(publish.properties, publish.payload)) {
     if (!send_drop_notice(publish, *topic, frame)) answer(from, publish);
+  } else if (from == Side::remote && skip_fetched(publish, *topic)) {
+    answer(from, publish);
   } else if (const auto properties = carry(from, publish, *topic); !properties) {
     if (from == Side::remote || !send_drop_notice(publish, *topic, frame))
       drop(from, publish, too_large_for(other(from)));
   } else if (from == Side::local) {
     commands_.on_sent(*topic, publish.payload);
-    if (it.open.contains(publish.packet_id))
+    if (leg(from).open.contains(publish.packet_id))
       keep_until_answered(publish.packet_id, frame,
                           mqtt::claims_age(*properties) && has_queued(publish));
+  } else if (publish.retain) {
+    fetch_.note(*topic, publish);
   }
-  return {};
 }
 
 // A report that was old when this broker got it is no sign of a backlog here.
@@ -205,13 +219,22 @@ void Relay::keep_until_answered(mqtt::PacketId id, const mqtt::Frame& frame, boo
   if (is_backlog) commands_.backlog().on_sent();
 }
 
-Bytes Relay::park(Side from, const mqtt::Frame& frame) {
+bool Relay::must_park(Side from, const mqtt::Publish& publish) const {
+  if (publish.qos != Qos::at_most_once) return is_window_full(from);
+  // No window limits QoS 0, so beyond these bounds it goes ahead.
+  const Leg& it = legs_[place(from)];
+  return it.parked_topics.contains(publish.topic) && it.parked_bytes < 4 * parked_most &&
+         it.parked.size() < packet_ids / 2;
+}
+
+Bytes Relay::park(Side from, const mqtt::Frame& frame, BytesView topic) {
   Leg& it = leg(from);
   if (it.parked.size() == packet_ids) {
     return Bytes{name_of(from)} + " sent more publishes at a time than there are packet ids";
   }
   it.parked.push_back({frame.first_byte, frame.size, Bytes{frame.body}, now_});
   it.parked_bytes += frame.size;
+  ++it.parked_topics[Bytes{topic}];
   note_parked();
   return {};
 }
@@ -221,17 +244,21 @@ void Relay::note_parked() {
   commands_.backlog().set_waiting_since(parked.empty() ? Instant::never() : parked.front().since);
 }
 
-Bytes Relay::send_parked(Side from) {
+void Relay::send_parked(Side from) {
   Leg& it = leg(from);
-  Bytes fault;
-  while (fault.empty() && !it.parked.empty() && !is_window_full(from)) {
-    const Parked next = std::move(it.parked.front());
+  while (!it.parked.empty()) {
+    const mqtt::Frame frame = it.parked.front().frame();
+    mqtt::Publish publish;
+    const mqtt::DecodeError error = mqtt::decode_publish(frame, it.version, publish);
+    NARU_CHECK(error == mqtt::DecodeError::none);  // on_publish() has decoded it.
+    if (publish.qos != Qos::at_most_once && is_window_full(from)) break;
+    forward(from, publish, frame);
+    const auto topic = it.parked_topics.find(publish.topic);
+    if (--topic->second == 0) it.parked_topics.erase(topic);
+    it.parked_bytes -= frame.size;
     it.parked.pop_front();
-    it.parked_bytes -= next.size;
-    fault = on_publish(from, next.frame(), now_);
   }
   note_parked();
-  return fault;
 }
 
 void Relay::add_timing(const mqtt::Publish& publish, bool is_granted, Bytes& properties) const {
@@ -271,6 +298,7 @@ BytesView Relay::passing_properties(Side from, const mqtt::Publish& publish) {
   if (leg(other(from)).version != Version::v5) return {};
   mqtt::copy_properties_without(publish.properties, mqtt::hop_properties, scratch_);
   if (from == Side::local) add_timing(publish, leg(Side::remote).is_granted, scratch_);
+  if (from == Side::remote && filters_.is_fetched(publish)) mqtt::mark_not_live(scratch_);
   if (!leg(other(from)).is_granted) mqtt::append_passage(scratch_, leg(from).node);
   return scratch_;
 }
@@ -362,7 +390,8 @@ Bytes Relay::on_ack(Side from, const mqtt::Frame& frame, Instant now) {
   } else {
     on_taken(from, type, id);
   }
-  return send_parked(other(from));
+  send_parked(other(from));
+  return {};
 }
 
 // That side has the message, or this part of it.

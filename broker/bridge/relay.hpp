@@ -11,7 +11,8 @@
 //   QoS 2: PUBREC back, PUBREL on, PUBCOMP back, each with the same id
 //
 // A publish beyond the window of the other side is parked here until there is room for it: the
-// acknowledgements that make room come behind it on the same connection.
+// acknowledgements that make room come behind it on the same connection. QoS 0 needs no room, and
+// is parked only after another publish of its topic.
 //
 // Sans-IO:    whole packets in, bytes out in output().
 // Lives on:   one thread. Not thread-safe.
@@ -31,6 +32,7 @@
 #include "broker/bridge/bridge_settings.hpp"
 #include "broker/bridge/command_relay.hpp"
 #include "broker/bridge/remote_filters.hpp"
+#include "broker/bridge/retained_fetch.hpp"
 #include "broker/bridge/send_pace.hpp"
 #include "broker/mqtt/decoder.hpp"
 #include "broker/mqtt/topic_aliases.hpp"
@@ -73,6 +75,7 @@ class Relay {
   bool session_present(Side side) const { return legs_[place(side)].session_present; }
   bool remote_takes_ids() const { return remote_takes_ids_; }  // Subscription Identifiers.
   RemoteFilters& remote_filters() { return filters_; }
+  RetainedFetch& fetch() { return fetch_; }
   const RelayCounters& counters() const { return counters_; }
   // What was dropped since it was asked last, one of them, as a sentence; empty: nothing.
   Bytes take_drop() { return std::exchange(drop_, {}); }
@@ -110,13 +113,17 @@ class Relay {
     Ids settling;               // PUBREL was sent in place of a broker that forgot them.
     std::deque<Parked> parked;  // Publishes; there are some only while the window is full.
     std::size_t parked_bytes = 0;
+    std::map<Bytes, std::size_t, std::less<>> parked_topics;  // How many each topic has.
   };
 
   static std::size_t place(Side side) { return static_cast<std::size_t>(side); }
   Leg& leg(Side side) { return legs_[place(side)]; }
   bool is_window_full(Side from) const;  // Of the other side, by what came from this one.
-  Bytes park(Side from, const mqtt::Frame& frame);
-  Bytes send_parked(Side from);
+  bool must_park(Side from, const mqtt::Publish& publish) const;
+  Bytes park(Side from, const mqtt::Frame& frame, BytesView topic);
+  void forward(Side from, const mqtt::Publish& publish, const mqtt::Frame& frame);
+  bool skip_fetched(const mqtt::Publish& publish, BytesView local_topic);
+  void send_parked(Side from);
   void note_parked();
   // Replaces the receipt of a local message with what the remote broker must know of its age.
   void add_timing(const mqtt::Publish& publish, bool is_granted, Bytes& properties) const;
@@ -137,6 +144,7 @@ class Relay {
 
   const BridgeSettings& settings_;
   RemoteFilters filters_;
+  RetainedFetch fetch_;
   bool remote_takes_ids_ = false;
   Leg legs_[2];
   CommandRelay commands_{settings_, output(Side::remote)};

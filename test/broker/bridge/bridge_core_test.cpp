@@ -48,7 +48,9 @@ TEST_CASE("A bridge gives up what earlier configurations asked for", "[bridge]")
   stage.connack(Side::remote, kept);
   // `a`, which might have led the other way, and `left`.
   const Types fresh{PacketType::subscribe};
-  const Types known{PacketType::subscribe, PacketType::unsubscribe, PacketType::unsubscribe};
+  // Two more subscriptions fetch the retained messages of `b`.
+  const Types known{PacketType::subscribe, PacketType::subscribe, PacketType::subscribe,
+                    PacketType::unsubscribe, PacketType::unsubscribe};
   CHECK(stage.said(Side::remote) == (kept ? known : fresh));
 }
 

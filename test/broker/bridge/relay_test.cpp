@@ -190,7 +190,7 @@ TEST_CASE("A full window holds back publishes, never the acknowledgements behind
   // The sender has more under way than the other side takes: a 3.x broker is told no window.
   for (mqtt::PacketId id = 1; id <= 5; ++id) stage.publish(from, "a", Qos::exactly_once, id);
   stage.publish(from, "a", Qos::at_most_once, 0);
-  CHECK(stage.said(to) == Types(3, PacketType::publish));
+  CHECK(stage.said(to) == Types(2, PacketType::publish));
   for (mqtt::PacketId id = 1; id <= 5; ++id) {
     CAPTURE(id);
     stage.ack(to, PacketType::pubrec, id);
@@ -199,7 +199,8 @@ TEST_CASE("A full window holds back publishes, never the acknowledgements behind
     CHECK(stage.said(to) == Types{PacketType::pubrel});
     stage.ack(to, PacketType::pubcomp, id);
     CHECK(stage.said(from) == Types{PacketType::pubcomp});
-    CHECK(stage.said(to) == Types(id <= 3 ? 1 : 0, PacketType::publish));
+    const std::size_t qos0 = id == 3 ? 1 : 0;  // It follows the last parked publish of its topic.
+    CHECK(stage.said(to) == Types(id <= 3 ? 1 + qos0 : 0, PacketType::publish));
   }
 }
 
