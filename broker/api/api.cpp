@@ -127,7 +127,8 @@ Answer run_route(Call call, const RouteRow* route) {
   if (is_guest) return route->route(std::move(call));  // Its connection is on this node.
   Bytes key{policy.key == nullptr ? BytesView{} : policy.key(call.request)};
   if (!key.empty()) {
-    if (policy.reads_caller && call.control->lanes() != nullptr) attach_caller(call.request);
+    if (policy.reads_caller && call.control->lanes() != nullptr)
+      attach_caller(call.request, call.control->wall());
     return call_lane(std::move(call), std::move(key), route->route);
   }
   if (policy.merge == nullptr || is_local(call.request) || call.control->lanes() == nullptr)

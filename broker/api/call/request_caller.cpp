@@ -28,6 +28,12 @@ RequestCaller caller_of_grant(const HttpRequest& request) {
   return caller;
 }
 
+std::uint64_t age_on_this_node(const HttpRequest& request) {
+  const Instant now = SystemClock{}.now();
+  const auto age = std::chrono::duration_cast<Millis>(now - request.arrival.value_or(now));
+  return static_cast<std::uint64_t>(age.count());
+}
+
 }  // namespace
 
 RequestCaller caller_of(const HttpRequest& request) {
@@ -44,10 +50,19 @@ CommandSender sender_of(const HttpRequest& request, FormatVersion version) {
                                                      : CommandSender{.ends_at = sender.ends_at};
 }
 
-void attach_caller(HttpRequest& request) {
+std::uint64_t request_age(const HttpRequest& request, WallMillis now, FormatVersion version) {
+  std::uint64_t age = age_on_this_node(request);
+  const WallMillis arrived_at = caller_of(request).arrived_at;
+  if (arrived_at != 0 && arrived_at < now && supports(version, Feature::cluster_time))
+    age = std::max(age, now - arrived_at);
+  return age - age % 1000;
+}
+
+void attach_caller(HttpRequest& request, WallMillis now) {
   if (request.caller.empty() && request.source.empty()) return;
-  set_parameter(request, caller_parameter,
-                encode_base64url(storage::encode_row(caller_of_grant(request))));
+  RequestCaller caller = caller_of_grant(request);
+  caller.arrived_at = now - age_on_this_node(request);
+  set_parameter(request, caller_parameter, encode_base64url(storage::encode_row(caller)));
 }
 
 std::optional<HttpResponse> refuse_attached_caller(const HttpRequest& request) {

@@ -16,10 +16,11 @@ namespace naru::broker {
 struct RequestCaller {
   CommandSender sender;
   bool is_admin = true;
+  WallMillis arrived_at = 0;  // At the node that the client asked. 0 unless it was forwarded.
 
   template <class Archive>
   void fields(Archive& a) {
-    a(sender, is_admin);
+    a(sender, is_admin, arrived_at);
   }
 };
 
@@ -28,8 +29,12 @@ RequestCaller caller_of(const HttpRequest& request);
 // only the time at which the token ends.
 CommandSender sender_of(const HttpRequest& request, FormatVersion version);
 
+// Returns the milliseconds since the request reached the node that the client asked. It counts
+// only whole seconds, because the clocks of two nodes never agree exactly.
+std::uint64_t request_age(const HttpRequest& request, WallMillis now, FormatVersion version);
+
 // Call before a client's request is forwarded.
-void attach_caller(HttpRequest& request);
+void attach_caller(HttpRequest& request, WallMillis now);
 // Returns a refusal if a client has set the parameter of attach_caller() itself.
 std::optional<HttpResponse> refuse_attached_caller(const HttpRequest& request);
 

@@ -120,8 +120,10 @@ Answer post_command(Call call) {
   const Result<Bytes> id =
       wanted->id.empty() ? Result<Bytes>{new_command_id()} : own_id(sender, wanted->id);
   if (!id) co_return refuse(id.error());
-  NewCommand command =
-      new_command(*wanted, sender, call.control->wall(), call.control->store_now());
+  const WallMillis wall = call.control->wall();
+  const StoreMillis now = call.control->store_now();
+  const std::uint64_t age = request_age(call.request, wall, call.control->format().version);
+  NewCommand command = new_command(*wanted, sender, wall - age, now - std::min(now, age));
   command.device = device;
   command.id = *id;
   const auto outcome = std::make_shared<Submission>();

@@ -51,8 +51,10 @@ awaitable<bool> HttpChannel::read() {
     if (std::get<0>(got)) co_return false;
     const BytesView received{wire.data(), std::get<1>(got)};
     Bytes scratch, answer;
+    const bool is_handshake = tls_ && !tls_->is_established();
     input_ += tls_ ? tls_->receive(received, scratch, answer) : received;
     if (answer.empty()) continue;
+    if (is_handshake && input_.size() == before) handshake_wait_ += input_age();
     auto writing = write_wire(std::move(answer));
     const bool is_written = co_await std::move(writing);
     if (!is_written) co_return false;
@@ -116,11 +118,19 @@ bool HttpChannel::has_given_up() {
   pollfd probe{socket_.native_handle(), 0, 0};
   if (::poll(&probe, 1, 0) > 0) return true;  // POLLHUP: a closed Unix socket, or a reset.
   // TCP has one signal for a close and a shutdown, so the age of the request decides.
-  constexpr std::uint32_t fresh_ms = 1000;
+  return input_age() > Seconds{1};
+}
+
+Instant HttpChannel::take_arrival() {
+  const Instant now = SystemClock{}.now();
+  return now - input_age() - std::exchange(handshake_wait_, {});
+}
+
+Duration HttpChannel::input_age() {
   tcp_info info{};
   socklen_t size = sizeof info;
-  return ::getsockopt(socket_.native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
-         info.tcpi_last_data_recv > fresh_ms;
+  if (::getsockopt(socket_.native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return {};
+  return Millis{info.tcpi_last_data_recv};
 }
 
 bool HttpChannel::is_revoked_by(const TlsContext& reloaded) const {

@@ -42,17 +42,23 @@ class HttpChannel : public std::enable_shared_from_this<HttpChannel> {
   // Like has_hung_up(), but false for a peer that shuts down its sending side right after its
   // request and still reads, as socat does.
   bool has_given_up();
+  // Returns when the request whose header was just read reached this machine. The first call also
+  // counts the time that the TLS handshake lay unread, since the peer could not send before it.
+  Instant take_arrival();
   bool is_revoked_by(const TlsContext& reloaded) const;
   // Returns OpenSSL's reason, or an empty string.
   std::string handshake_failure() const;
 
  private:
   awaitable<bool> write_wire(Bytes wire);
+  // Returns the time since the kernel last received data. It is zero on a Unix socket.
+  Duration input_age();
 
   Socket socket_;
   boost::asio::steady_timer deadline_;
   std::unique_ptr<TlsStream> tls_;
   Bytes input_;
+  Duration handshake_wait_{};
 };
 
 }  // namespace naru::broker

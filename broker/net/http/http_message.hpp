@@ -66,6 +66,8 @@ struct HttpRequest {
   HttpGrant grant{};
   RequestHeaders headers{};
   Bytes source{};  // The name of the Kafka source that makes this request, if one does.
+  // When it reached this machine. Empty for a request that a route makes.
+  std::optional<Instant> arrival{};
 };
 
 inline bool wants_events(const HttpRequest& request) {

@@ -245,6 +245,7 @@ awaitable<bool> HttpServer::Acceptor::exchange(Ref self, ConnectionRef connectio
   channel.set_deadline(is_public() ? public_header_timeout : idle_timeout);
   auto reading_header = http.read_header(&request);
   std::optional<HttpResponse> response = co_await std::move(reading_header);
+  request.arrival = channel.take_arrival();
   bool is_last = response.has_value();
   if (is_revoked(*connection)) co_return false;
   if (!response) response = parse_target_of(request);
@@ -268,7 +269,7 @@ awaitable<bool> HttpServer::Acceptor::exchange(Ref self, ConnectionRef connectio
     is_last = response.has_value();
   }
   if (response && response->status == 0) co_return false;
-  // A command that has waited in the socket during a stall would start with a fresh expiry.
+  // A client that has given up during a stall takes its command for failed.
   if (!response && request.method == "POST" && channel.has_given_up())
     response = refuse(408, "the client closed the connection first, so nothing was done");
   connection->is_busy = true;
@@ -311,6 +312,7 @@ awaitable<HttpResponse> HttpServer::Acceptor::handle([[maybe_unused]] Ref self,
 void HttpServer::Acceptor::answer(const Ref& self, HttpRequest request,
                                   std::function<void(HttpResponse)> done) {
   request.abandoned = [self] { return self->is_stopped_; };
+  request.arrival = SystemClock{}.now();
   asio::co_spawn(socket_.get_executor(), handle(self, std::move(request)),
                  [done = std::move(done)](const std::exception_ptr&, HttpResponse response) {
                    done(std::move(response));
