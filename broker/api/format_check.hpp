@@ -15,6 +15,15 @@ template <Feature feature>
 Result<void> needs(const HttpRequest& /*request*/, FormatVersion version) {
   return require_feature(version, feature);
 }
+// For the PUT of a definition, whose body `checks` examine.
+template <auto... checks>
+Result<void> needs_of_definition(const HttpRequest& request, FormatVersion version) {
+  Result<void> fits;
+  if (request.query.contains("if_version"))
+    fits = require_feature(version, Feature::definition_versions);
+  ((fits = fits ? checks(request, version) : fits), ...);
+  return fits;
+}
 Result<void> needs_of_filter(const HttpRequest& request, FormatVersion version);
 Result<void> needs_of_positions(const HttpRequest& request, FormatVersion version);
 Result<void> needs_of_token(const HttpRequest& request, FormatVersion version);

@@ -26,6 +26,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::access_schem
     password_hash:str In its place, a hash as in a password file)"},
   {"User", "An MQTT user", R"(
     name!str The user name
+    version:int With `with_version`: the value for `if_version`
     problem:str Why it does not work on this node
     missing:[int])"},
   {"Users", "A page of users", R"(
@@ -37,6 +38,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::access_schem
     topic!str A topic filter)"},
   {"AclEntry", "An ACL entry", R"(
     name!str Its name
+    version:int With `with_version`: the value for `if_version`
     problem:str Why it does not work on this node
     warnings:[str] What is doubtful about it
     user:any Its user

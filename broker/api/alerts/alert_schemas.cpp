@@ -14,6 +14,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::alert_schema
     match:str The pattern of the devices to which it applies)"},
   {"AlertDefinition", "An alert", R"(
     name!str Its name
+    version:int With `with_version`: the value for `if_version`
     +AlertRequest
     source:DefinitionSource
     problem:str Why it does not work on this node
@@ -35,6 +36,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::alert_schema
     reason:AlertClearReason)"},
   {"AlertEvents", "A page of a device's alert events", R"(
     events![AlertEvent]
+    warnings:[str] What the list may lack
     left_out:LeftOutSamples
     next!str?)"},
   {"OpenAlert", "An alert that is raised and not yet cleared", R"(
@@ -77,6 +79,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::alert_schema
     match:str The pattern of the devices to which it applies)"},
   {"TripDefinition", "A kind of trip", R"(
     name!str Its name
+    version:int With `with_version`: the value for `if_version`
     +TripRequest
     source:DefinitionSource
     problem:str Why it does not work on this node
@@ -96,14 +99,16 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::alert_schema
     distance_source:DistanceSource?
     top_speed!num? In the unit that the device reports
     tags:Object The tags that it carries, as they were at its start
+    undated:bool Set if it may be older than its times, which its gateway could not date
     reason:TripEndReason
     late:bool Set if it comes from samples that arrived after newer ones)"},
   {"Trips", "A page of a device's trips", R"(
     trips![Trip]
+    warnings:[str] What the list may lack
     left_out:LeftOutSamples
     next!str?)"},
   {"LeftOutSamples", "Late samples, and the ends of dead zones, that have given no trip or event", R"(
-    samples!int How many, with those that were sent twice
+    samples:int How many, with repeats; absent if some lie outside the token's range of time
     from!int The earliest of their times
     to!int The latest of their times)"},
   {"OpenTrip", "A trip that is in progress", R"(
@@ -115,6 +120,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::alert_schema
     distance_m!num? Its length so far, in metres
     distance_source!DistanceSource?
     top_speed!num? In the unit that the device reports
+    undated:bool Set if it may be older than its times, which its gateway could not date
     tags:Object The tags that it carries)"},
   {"OpenTrips", "A page of open trips, by device", R"(
     trips![OpenTrip]
@@ -125,6 +131,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::alert_schema
     margin_m:int? The default margin of in_zone(), from 0 to 10,000)"},
   {"ZoneDefinition", "A zone that was defined through the API", R"(
     name!str Its name
+    version:int With `with_version`: the value for `if_version`
     problem:str Why it does not work on this node
     warnings:[str] What is doubtful about it
     +ZoneRequest

@@ -98,16 +98,26 @@ Result<Bytes> definition_record(const HttpRequest& request) {
   auto body = parse_json_except_shapes(request.body);
   if (!body || !body->is_object()) return Error{Errc::invalid, "the body must be a JSON object"};
   if (body->value("name", Json{}) == Json(name)) body->erase("name");  // As GET returns it.
+  if (request.query.contains("if_version")) body->erase("version");
   body->erase("problem");
   body->erase("warnings");
   normalize_whole_numbers(*body);
   return dump(*body);
 }
 
+HttpResponse refuse_definition(const RecordSet::Verdict& verdict) {
+  if (verdict.outcome != RecordSet::Outcome::conflict) return refuse_change(verdict.outcome);
+  return reply(Json{{"error", "nothing was saved, because someone has changed this definition"},
+                    {"version", verdict.version}},
+               409);
+}
+
 // Deletes the definition if `json` is empty.
 Answer change_definition(Call call, Bytes json) {
   const BytesView kind = kind_in(call.request).kind;
   const Bytes name = call.request.path[2];
+  const auto if_version = parse_if_version(call.request.query);
+  if (!if_version) co_return refuse(if_version.error());
   auto locking = call.mirror->lock(Patience{call.request, definition_wait_s});
   std::shared_ptr<void> lock = co_await std::move(locking);
   if (!lock) co_return refuse_change(RecordSet::Outcome::busy);
@@ -119,12 +129,12 @@ Answer change_definition(Call call, Bytes json) {
   auto checking = call.control->check_definition(kind, name, json);
   const Result<void> checked = co_await std::move(checking);
   if (!checked) co_return refuse(checked.error());
-  RecordSet::Change change{Bytes{kind}, name, std::nullopt, std::nullopt};
+  RecordSet::Change change{Bytes{kind}, name, std::nullopt, *if_version};
   if (!json.empty()) change.value = json;
   auto changing = commit_record(call.control, std::move(change), call.request.abandoned);
   const std::optional<RecordSet::Verdict> verdict = co_await std::move(changing);
   if (!verdict) co_return not_committed();
-  if (verdict->outcome != RecordSet::Outcome::changed) co_return refuse_change(verdict->outcome);
+  if (verdict->outcome != RecordSet::Outcome::changed) co_return refuse_definition(*verdict);
   auto announcing = call.mirror->announce_change();
   const std::vector<std::uint16_t> missing = co_await std::move(announcing);
   Json answer = definition_json({name, 0, json});
@@ -149,11 +159,15 @@ Answer list_definitions(Call call) {
 }
 
 Answer get_definition(Call call) {
+  const auto with_version = flag_parameter(call.request.query, "with_version");
+  if (!with_version) co_return refuse(with_version.error());
   auto reading = read_record(call.control, Bytes{kind_in(call.request).kind}, call.request.path[2]);
   const std::optional<RecordSet::Entry> entry = co_await std::move(reading);
   if (!entry) co_return not_committed();
   if (entry->version == 0) co_return no_such_definition(call.request);
-  co_return reply(stored_definition_json(*call.control, kind_in(call.request).kind, *entry));
+  Json json = stored_definition_json(*call.control, kind_in(call.request).kind, *entry);
+  if (*with_version) json["version"] = entry->version;
+  co_return reply(json);
 }
 
 Answer put_definition(Call call) {

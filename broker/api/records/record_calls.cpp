@@ -85,6 +85,13 @@ Json with_definition_problem(Json json, const Control& control, BytesView kind, 
   return json;
 }
 
+Result<std::optional<std::uint64_t>> parse_if_version(const Query& query) {
+  if (!query.contains("if_version")) return std::optional<std::uint64_t>{};
+  const auto version = number_parameter(query, "if_version", {0, UINT64_MAX, 0});
+  if (!version) return version.error();
+  return std::optional<std::uint64_t>{*version};
+}
+
 HttpResponse refuse_change(RecordSet::Outcome outcome) {
   if (outcome == RecordSet::Outcome::full) {
     return refuse(507, "the record set is full; delete some records");

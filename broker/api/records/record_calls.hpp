@@ -22,6 +22,8 @@ awaitable<std::optional<RecordSet::Entry>> read_record(Control* control, Bytes k
 // Answers with {list: [...], "next": ...}: one page of a kind, by the query's limit and after.
 awaitable<HttpResponse> answer_with_page(Call call, Bytes kind, const char* list,
                                          std::function<Json(const RecordSet::Entry&)> to_json);
+// Returns nothing if the query has no if_version.
+Result<std::optional<std::uint64_t>> parse_if_version(const Query& query);
 // Returns the response to the outcomes `full` and `busy`.
 HttpResponse refuse_change(RecordSet::Outcome outcome);
 

@@ -2,7 +2,6 @@
 //
 // The routes of the record set. They run on the node that leads its lane.
 #include <algorithm>
-#include <limits>
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/memory_check.hpp"
@@ -56,13 +55,9 @@ HttpResponse answer_change(const std::vector<Bytes>& path, const RecordSet::Verd
 Answer change_record(Call call, std::optional<Bytes> value) {
   const std::vector<Bytes>& path = call.request.path;
   if (auto refusal = refuse_record_path(path)) co_return std::move(*refusal);
-  RecordSet::Change change{path[2], path[3], std::move(value), std::nullopt};
-  if (call.request.query.contains("if_version")) {
-    const auto version = number_parameter(call.request.query, "if_version",
-                                          {0, std::numeric_limits<std::uint64_t>::max(), 0});
-    if (!version) co_return refuse(version.error());
-    change.if_version = *version;
-  }
+  const auto if_version = parse_if_version(call.request.query);
+  if (!if_version) co_return refuse(if_version.error());
+  RecordSet::Change change{path[2], path[3], std::move(value), *if_version};
   auto changing = commit_record(call.control, std::move(change), call.request.abandoned);
   const std::optional<RecordSet::Verdict> verdict = co_await std::move(changing);
   co_return verdict ? answer_change(path, *verdict) : not_committed();

@@ -9,6 +9,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::sink_schemas
     *:any)"},
   {"SinkDefinition", "A sink that was defined through the API", R"(
     name!str Its name
+    version:int With `with_version`: the value for `if_version`
     problem:str Why it does not work on this node
     +SinkRequest
     missing:[int])"},

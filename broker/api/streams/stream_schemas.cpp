@@ -49,6 +49,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::stream_schem
     position!Position?)"},
   {"RuleDefinition", "A rule, with the options of its RuleRequest", R"(
     name!str Its name
+    version:int With `with_version`: the value for `if_version`
     problem:str Why it does not work on this node
     from!any Its topic filters
     to!any Its stream
@@ -84,6 +85,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::stream_schem
     keys_max:any The most keys)"},
   {"StreamDefinition", "A stream, with the options of its StreamRequest", R"(
     name!str Its name
+    version:int With `with_version`: the value for `if_version`
     problem:str Why it does not work on this node
     missing:[int]
     *:any)"},
