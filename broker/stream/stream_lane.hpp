@@ -93,6 +93,10 @@ class StreamLane {
   std::uint64_t unmarked_end() const { return unmarked_end_; }
   // Returns an offset after the key's newest record, or 0 for an unknown key.
   std::uint64_t end_of(BytesView key) const;
+  // Returns false if no trim can have deleted a record of the key.
+  bool may_have_trimmed(BytesView key) const {
+    return gaps_.count(1, first_) != 0 && (knows(key) || forgotten_sequence_ != 0);
+  }
 
   // Returns the record that goes with the next mark.
   storage::StreamSized sizes(BytesView stream) const;

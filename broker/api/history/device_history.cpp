@@ -74,8 +74,11 @@ struct DeviceLogPage {
   Bytes entries;
 };
 
-Bytes with_search_warning(Bytes object, const SampleSearch& search) {
-  if (!search.warning->empty()) object.insert(1, R"("warnings":[")" + *search.warning + R"("],)");
+Bytes with_history_warnings(Bytes object, const HistoryWarnings& warnings) {
+  Bytes texts;
+  for (const HistoryWarning& warning : warnings.list())
+    texts.append(texts.empty() ? "\"" : ",\"").append(warning.text).append("\"");
+  if (!texts.empty()) object.insert(1, R"("warnings":[)" + texts + "],");
   return object;
 }
 
@@ -108,8 +111,10 @@ Answer list_device_log(Call call, const DeviceLog* log) {
   std::optional<DeviceScan> scan = co_await std::move(asking);
   const auto page = std::make_shared<DeviceLogPage>(*log, *times, *limit);
   Bytes next = "null";
+  HistoryWarnings warnings;
   if (scan) {
     scan->next = after.value_or(0);
+    scan->may_be_trimmed &= scan->next < scan->first;  // Or else an earlier page has warned.
     DeviceRecordVisitor visit = [page](const auto&, const storage::MessageView& message) {
       return page->add(message.payload);
     };
@@ -117,6 +122,7 @@ Answer list_device_log(Call call, const DeviceLog* log) {
                                 Patience{call.request, device_scan_seconds});
     const Result<ScanProgress> progress = co_await std::move(scanning);
     if (!progress) co_return refuse(progress.error());
+    warnings.is_expired = progress->may_be_trimmed;
     if (progress->end != ScanProgress::End::complete)
       next = '"' + std::to_string(progress->next) + '"';
   }
@@ -131,7 +137,7 @@ Answer list_device_log(Call call, const DeviceLog* log) {
   if (left_out.count != 0 && left_out.from <= times->to && left_out.to >= times->from)
     body.raw("left_out", left_out_json(left_out));
   body.raw("next", next);
-  co_return HttpResponse{200, body.finish(), {}};
+  co_return HttpResponse{200, with_history_warnings(body.finish(), warnings), {}};
 }
 
 }  // namespace
@@ -160,7 +166,7 @@ Answer get_device_history(Call call) {
   };
   auto writing = ask_store<Bytes>(call.control, std::move(finish));
   Bytes body = co_await std::move(writing);
-  co_return HttpResponse{200, with_search_warning(std::move(body), *search), {}};
+  co_return HttpResponse{200, with_history_warnings(std::move(body), *search->warnings), {}};
 }
 
 // GET /v1/devices/DEVICE/track?from=&to=&points=&format=&stream=&exhaustive=
@@ -189,11 +195,12 @@ Answer get_device_track(Call call) {
   std::function<Bytes(const storage::KvStore&)> finish = [=](const storage::KvStore&) {
     DeviceTrack track = builder->finish(static_cast<std::size_t>(*points));
     track.is_truncated = !*is_complete;
+    track.warnings = *search->warnings;
     return format->write(device, track);
   };
   auto writing = ask_store<Bytes>(call.control, std::move(finish));
   Bytes body = co_await std::move(writing);
-  if (format->name == "geojson") body = with_search_warning(std::move(body), *search);
+  if (format->name == "geojson") body = with_history_warnings(std::move(body), *search->warnings);
   co_return HttpResponse{200, std::move(body), {}, Bytes{format->media_type}};
 }
 // NOLINTEND(performance-unnecessary-value-param)

@@ -10,6 +10,26 @@
 namespace naru::broker {
 namespace {
 
+bool decode_original(const storage::StreamRow& row, storage::MessageView& message) {
+  return static_cast<StreamNote>(row.note) != StreamNote::redriven && row.message &&
+         storage::decode_message(*row.message, message);
+}
+
+// Returns true if the lane still has a record from before the range. A trim deletes the oldest.
+bool retains_earlier_record(const storage::KvStore& store, const DeviceScan& scan) {
+  constexpr std::uint64_t rows_max = 256;  // Erased and redriven records prove nothing.
+  const LaneId lane = cluster::lane_of(scan.device);
+  const auto rows =
+      store.scan(storage::Family::stream, storage::stream_key(lane, scan.stream, scan.first),
+                 storage::stream_key(lane, scan.stream, scan.first + rows_max));
+  storage::MessageView message;
+  for (storage::StreamRow row; rows->valid(); rows->next()) {
+    if (storage::decode_row(rows->value(), row) && decode_original(row, message))
+      return message.stamp.received_at < scan.since;
+  }
+  return false;
+}
+
 // Returns `timed_out` if only the step has ended.
 Result<ScanProgress> scan_device_step(const storage::KvStore& store, const DeviceScan& scan,
                                       const DeviceRecordVisitor& visit) {
@@ -18,7 +38,8 @@ Result<ScanProgress> scan_device_step(const storage::KvStore& store, const Devic
   const LaneId lane = cluster::lane_of(scan.device);
   const std::uint64_t first =
       std::max(scan.first, scan.next != 0 ? scan.next : scan.start.find(store, scan.stream));
-  if (first >= scan.end) return ScanProgress{End::complete, scan.end};
+  bool may_be_trimmed = scan.may_be_trimmed && !retains_earlier_record(store, scan);
+  if (first >= scan.end) return ScanProgress{End::complete, scan.end, may_be_trimmed};
   const auto rows =
       store.scan(storage::Family::stream, storage::stream_key(lane, scan.stream, first),
                  storage::stream_key(lane, scan.stream, scan.end));
@@ -27,14 +48,15 @@ Result<ScanProgress> scan_device_step(const storage::KvStore& store, const Devic
     const std::uint64_t offset =
         ByteReader{rows->key().substr(rows->key().size() - sizeof first)}.u64();
     const bool is_wanted = storage::decode_row(rows->value(), row) && row.key == scan.device &&
-                           static_cast<StreamNote>(row.note) != StreamNote::redriven &&
-                           row.message && storage::decode_message(*row.message, message);
-    if (is_wanted && !visit(row, message)) return ScanProgress{End::stopped, offset};
+                           decode_original(row, message);
+    if (is_wanted && row.sequence == 1) may_be_trimmed = false;  // The device's very first record.
+    if (is_wanted && !visit(row, message))
+      return ScanProgress{End::stopped, offset, may_be_trimmed};
     if (std::chrono::steady_clock::now() >= deadline)
-      return ScanProgress{End::timed_out, offset + 1};
+      return ScanProgress{End::timed_out, offset + 1, may_be_trimmed};
   }
   if (const auto status = rows->status(); !status) return status.error();
-  return ScanProgress{End::complete, scan.end};
+  return ScanProgress{End::complete, scan.end, may_be_trimmed};
 }
 
 }  // namespace
@@ -47,10 +69,20 @@ std::optional<DeviceScan> plan_device_scan(ShardCore& core, BytesView device, By
   const auto found = lane.streams().find(stream);
   if (found == lane.streams().end()) return std::nullopt;
   const StreamLane& known = found->second;
-  if (known.end_of(device) <= known.first()) return std::nullopt;
-  return DeviceScan{Bytes{device}, Bytes{stream},
+  // Without records, only the last time mark dates the deleted ones. A restart loses it.
+  constexpr WallMillis mark_error = 60'000;
+  const WallMillis last_mark = known.records() == 0 ? known.received_at(known.end()) : 0;
+  const bool may_be_trimmed =
+      known.may_have_trimmed(device) && (last_mark == 0 || since <= last_mark + mark_error);
+  if (known.end_of(device) <= known.first() && !may_be_trimmed) return std::nullopt;
+  return DeviceScan{Bytes{device},
+                    Bytes{stream},
                     StreamStart{lane.lane(), known, since - std::min(since, clock_skew)},
-                    known.first(), known.end_of(device)};
+                    known.first(),
+                    known.end_of(device),
+                    0,
+                    since,
+                    may_be_trimmed};
 }
 
 // NOLINTBEGIN(performance-unnecessary-value-param): a coroutine.
@@ -66,6 +98,7 @@ awaitable<Result<ScanProgress>> scan_device(Control* control, DeviceScan scan,
     if (!progress || progress->end != ScanProgress::End::timed_out || patience.over())
       co_return progress;
     scan.next = progress->next;
+    scan.may_be_trimmed = progress->may_be_trimmed;
   }
 }
 // NOLINTEND(performance-unnecessary-value-param)

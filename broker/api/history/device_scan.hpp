@@ -20,17 +20,22 @@ struct DeviceScan {
   std::uint64_t first = 0;  // The oldest retained offset.
   std::uint64_t end = 0;    // After the device's newest record.
   std::uint64_t next = 0;   // The offset to read next, or 0 to begin at `start`.
+  WallMillis since = 0;
+  bool may_be_trimmed = false;  // Cleared once it is certain that no trim has cut the range.
+
+  bool has_records() const { return first < end; }
 };
 
 // Covers the records that can have been measured at `since` or later. Returns nothing if the stream
-// has none of the device. Call it on the shard of the device's lane.
+// has none of the device, and has lost none. Call it on the shard of the device's lane.
 std::optional<DeviceScan> plan_device_scan(ShardCore& core, BytesView device, BytesView stream,
                                            WallMillis since);
 
 struct ScanProgress {
   enum class End : std::uint8_t { complete, stopped, timed_out };
   End end = End::timed_out;
-  std::uint64_t next = 0;  // The first offset that was not consumed.
+  std::uint64_t next = 0;       // The first offset that was not consumed.
+  bool may_be_trimmed = false;  // As in DeviceScan.
 };
 
 // Is copied for each step, and runs on the reader thread. Returns false to stop at this record.

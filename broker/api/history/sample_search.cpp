@@ -1,6 +1,7 @@
 // broker/api/history/sample_search.cpp
 #include "broker/api/history/sample_search.hpp"
 
+#include <algorithm>
 #include <set>
 
 #include "broker/api/call/ask.hpp"
@@ -10,10 +11,6 @@
 
 namespace naru::broker {
 namespace {
-
-constexpr BytesView undated_warning =
-    "some reports may be older than their times: their gateway had neither NTP nor a "
-    "connection in that boot";
 
 struct SampleSources {
   RuleSnapshot rules;
@@ -38,8 +35,15 @@ Result<SampleSources> find_sample_sources(ShardCore& core, const SampleSearch& s
     if (auto scan = plan_device_scan(core, search.device, stream, search.times.from))
       (feeds_state(rules, stream) ? sources.scans : others).push_back(std::move(*scan));
   }
-  if (sources.scans.empty()) sources.scans = std::move(others);
+  if (std::ranges::none_of(sources.scans, &DeviceScan::has_records))
+    sources.scans.insert(sources.scans.end(), others.begin(), others.end());
   return sources;
+}
+
+// For a record without samples. A shadow's whole `documents` has none if it wrote no value.
+bool is_omitted_quote(const storage::MessageView& message) {
+  return quotes_state(message.topic) &&
+         message.payload.find(R"("current":{"state":)") == BytesView::npos;
 }
 
 DeviceRecordVisitor sample_visitor(const SampleSearch& search, const RuleSnapshot& rules,
@@ -49,13 +53,16 @@ DeviceRecordVisitor sample_visitor(const SampleSearch& search, const RuleSnapsho
              const storage::StreamRow& row, const storage::MessageView& message) {
     if (message.stamp.received_at < search.times.from) return true;
     const std::vector<TimedSample> samples = reader->read(row);
-    if (samples.empty()) return true;
+    if (samples.empty()) {
+      search.warnings->omits_quotes |= is_omitted_quote(message);
+      return true;
+    }
     for (const TimedSample& sample : samples) {
       if (!search.times.contains(sample.at)) continue;
       search.take(sample);
       if (!sample.is_device_time &&
           mqtt::find_user_property(message.properties, mqtt::undated_property))
-        *search.warning = undated_warning;
+        search.warnings->is_undated = true;
     }
     watch->note(message.stamp.received_at, samples.front().at, samples.back().at);
     return search.is_exhaustive || !watch->has_caught_up();
@@ -78,6 +85,7 @@ awaitable<Result<bool>> search_samples(Control* control, SampleSearch search, Pa
         scan_device(control, scan, sample_visitor(search, sources->rules, scan.stream), patience);
     const Result<ScanProgress> progress = co_await std::move(scanning);
     if (!progress) co_return progress.error();
+    if (progress->may_be_trimmed) search.warnings->is_expired = true;
     if (progress->end == ScanProgress::End::timed_out) co_return false;
   }
   co_return true;

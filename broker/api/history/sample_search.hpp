@@ -9,6 +9,7 @@
 #include "broker/api/call/query_times.hpp"
 #include "broker/api/history/device_scan.hpp"
 #include "broker/fleet/history/sample_reader.hpp"
+#include "broker/text/history_warning.hpp"
 
 namespace naru::broker {
 
@@ -18,8 +19,8 @@ struct SampleSearch {
   QueryTimes times;
   bool is_exhaustive = false;                      // Set to read on after the device has caught up.
   std::function<void(const TimedSample&)> take{};  // Runs on the reader thread.
-  // Gets a text if a sample in the range may be dated late.
-  std::shared_ptr<Bytes> warning = std::make_shared<Bytes>();
+  // The search sets them.
+  std::shared_ptr<HistoryWarnings> warnings = std::make_shared<HistoryWarnings>();
 };
 
 // Returns false if the patience has ended before the search.

@@ -11,6 +11,7 @@
 
 #include "broker/fleet/device/fix_filter.hpp"
 #include "broker/fleet/history/sample_reader.hpp"
+#include "broker/text/history_warning.hpp"
 
 namespace naru::broker {
 
@@ -29,6 +30,7 @@ struct DeviceTrack {
   std::vector<TrackPoint> points;  // Oldest first.
   bool is_thinned = false;
   bool is_truncated = false;  // Set if not all records were read.
+  HistoryWarnings warnings{};
 };
 
 // Sorts the points by time and drops repeats. While more than `most` remain, drops the point that

@@ -54,8 +54,11 @@ Bytes track_gpx(BytesView device, const DeviceTrack& track) {
 <trk><name>)";
   append_xml_text(out, device);
   out += "</name>";
-  if (track.is_thinned)
-    out += "<desc>thinned to " + std::to_string(track.points.size()) + " points</desc>";
+  Bytes notes;
+  if (track.is_thinned) notes = "thinned to " + std::to_string(track.points.size()) + " points";
+  for (const HistoryWarning& warning : track.warnings.list())
+    notes.append(notes.empty() ? "" : "; ").append(warning.text);
+  if (!notes.empty()) out.append("<desc>").append(notes).append("</desc>");
   out += "<trkseg>\n";
   constexpr WallMillis pause_max = 15 * 60'000;  // Between the points of one segment.
   WallMillis previous = 0;
@@ -72,12 +75,19 @@ Bytes track_gpx(BytesView device, const DeviceTrack& track) {
 }
 
 Bytes track_csv(BytesView /*device*/, const DeviceTrack& track) {
-  Bytes out = track.is_thinned ? "time,lat,lon,thinned\n" : "time,lat,lon\n";
+  Bytes out = "time,lat,lon", flags;
+  const auto add_flag = [&](BytesView column) {
+    out.append(",").append(column);
+    flags += ",true";
+  };
+  if (track.is_thinned) add_flag("thinned");
+  for (const HistoryWarning& warning : track.warnings.list()) add_flag(warning.column);
+  out += '\n';
   for (const TrackPoint& point : track.points) {
     append_iso_time(out, static_cast<std::int64_t>(point.at), 0);
     out.append(",").append(decimal_degrees(point.lat));
     out.append(",").append(decimal_degrees(point.lon));
-    out.append(track.is_thinned ? ",true\n" : "\n");
+    out.append(flags).append("\n");
   }
   return out;
 }

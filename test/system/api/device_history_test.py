@@ -6,7 +6,7 @@ from xml.etree import ElementTree
 
 import pytest
 
-from cluster_actions import names_on
+from cluster_actions import lane_of, names_on
 from http_api import client_of, run_naru, with_api
 from narud_server import wait_until
 from replicated_cluster import await_leaders
@@ -247,3 +247,36 @@ def test_each_node_answers_also_after_a_failover(start_cluster, join):
     nodes[0].kill9()
     await_leaders(nodes[1:])
     assert read(nodes[1]) == read(nodes[2]) == before
+
+
+def test_an_answer_says_that_its_range_was_cut(start_broker, join):
+    broker = start_broker(BROKER_SETTINGS, BROKER_SECTIONS)
+    client = join(broker)
+
+    def warned(car, query=""):
+        return ["warnings" in broker.get(f"/v1/devices/{car}/{route}?{query}")
+                for route in ("history", "track", "events", "trips")]
+
+    drive(client, "driven")
+    assert not any(warned("driven"))
+    for stream in "batches", "alerts", "trips":
+        assert broker.api("DELETE", f"/v1/streams/{stream}/records")[0] == 200
+    assert all(warned("driven"))
+    neighbour = next(name for n in range(99_999)
+                     if lane_of(name := f"driven{n}") == lane_of("driven"))
+    drive(client, neighbour)
+    report(client, "driven", lat=37, lon=127)
+    broker.crash_and_restart()
+    assert all(warned("driven")) and not any(warned(neighbour))
+    assert not any(warned("driven", f"from={int(time.time() * 1000)}"))
+    for name, mark in ("csv", "lon,expired\n"), ("gpx", "<desc>retention"), ("geojson", "warn"):
+        done = run_naru(broker, "devices", "track", "driven", "--format", name)
+        assert mark in done.stdout and "retention" in done.stderr
+        assert mark not in printed(broker, "devices", "track", neighbour, "--format", name)
+
+
+def test_an_export_says_that_it_has_undated_reports(broker, join):
+    join(broker).publish("vehicles/boot/telemetry", '{"lat":37,"lon":127}', 1,
+                         properties=[("user_property", ("naru-undated", "1"))])
+    for name, mark in ("csv", "lon,undated\n"), ("gpx", "<desc>some reports may be older"):
+        assert mark in printed(broker, "devices", "track", "boot", "--format", name)

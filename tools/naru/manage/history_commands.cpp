@@ -3,6 +3,7 @@
 // `naru devices history`, `track`, `events` and `trips`.
 #include <CLI/CLI.hpp>
 
+#include "broker/text/history_warning.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/options.hpp"
 #include "tools/naru/cli/api_command.hpp"
@@ -98,6 +99,11 @@ Outcome print_device_track(ControlClient& broker, bool json, const HistoryOption
   print(text->ends_with('\n') ? *text : *text + '\n');
   if (text->starts_with("time,lat,lon,thinned") || text->find("</name><desc>thinned") != text->npos)
     print_error(thinned_notice);
+  for (const broker::HistoryWarning& warning :
+       {broker::expired_warning, broker::undated_warning, broker::quotes_warning}) {
+    if (text->find(options.format == "csv" ? warning.column : warning.text) != text->npos)
+      print_error(std::string{warning.text});
+  }
   return outcome_of_history(find_member(read_json(*text).value_or(Json::object()), "properties"));
 }
 
@@ -128,7 +134,8 @@ Outcome print_device_trips(ControlClient& broker, bool json, const HistoryOption
                            {"TOP SPEED", "top_speed"},
                            {"REASON", "reason"},
                            {"LATE", "late"},
-                           {"TAGS", "tags"}});
+                           {"TAGS", "tags"},
+                           {"UNDATED", "undated"}});
 }
 
 }  // namespace

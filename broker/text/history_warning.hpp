@@ -1,0 +1,39 @@
+// broker/text/history_warning.hpp
+//
+// The reasons why an answer about a device's past can be incomplete or wrong. Values.
+#pragma once
+
+#include <vector>
+
+#include "storage/base/bytes.hpp"
+
+namespace naru::broker {
+
+struct HistoryWarning {
+  BytesView column;  // In CSV.
+  BytesView text;    // Needs no escaping in JSON or XML.
+};
+
+inline constexpr HistoryWarning expired_warning{
+    "expired", "retention may have deleted records of this range of time"};
+inline constexpr HistoryWarning undated_warning{
+    "undated",
+    "some reports may be older than their times: their gateway had neither NTP nor a "
+    "connection in that boot"};
+inline constexpr HistoryWarning quotes_warning{
+    "quotes_omitted",
+    "records that repeat a state are left out; record the reports, or whole shadow documents"};
+
+struct HistoryWarnings {
+  bool is_expired = false, is_undated = false, omits_quotes = false;
+
+  std::vector<HistoryWarning> list() const {
+    std::vector<HistoryWarning> warnings;
+    if (is_expired) warnings.push_back(expired_warning);
+    if (is_undated) warnings.push_back(undated_warning);
+    if (omits_quotes) warnings.push_back(quotes_warning);
+    return warnings;
+  }
+};
+
+}  // namespace naru::broker
