@@ -113,19 +113,31 @@ bool filter_command_list(Json& body, const TimeGrant& grant) {
   return true;
 }
 
+// The route reports `left_out` only if it overlaps the request, and so the range. Its count cannot
+// be divided.
+void filter_left_out(Json& body, const TimeGrant& grant) {
+  if (!body.contains("left_out")) return;
+  Json& left_out = body["left_out"];
+  for (const char* const end : {"from", "to"}) {
+    if (has_granted_time(left_out, end, grant)) continue;
+    left_out[end] = std::clamp(left_out[end].get<WallMillis>(), grant.times.from, grant.times.to);
+    left_out.erase("samples");
+  }
+}
+
 // The values of an event have no times of their own, and can be older than the event.
-bool filter_event_list(Json& body, const TimeGrant& /*grant*/) {
+bool filter_event_list(Json& body, const TimeGrant& grant) {
   for (Json& event : body.at("events")) {
     event["values"] = Json::object();
     for (const char* const field : {"zone", "feature", "tags"}) event.erase(field);
   }
-  body.erase("left_out");
+  filter_left_out(body, grant);
   return true;
 }
 
 // A trip starts at the last known position, which can be from before the range.
 bool filter_trip_list(Json& body, const TimeGrant& grant) {
-  body.erase("left_out");
+  filter_left_out(body, grant);
   filter_elements(body.at("trips"), grant, [](Json& trip, const TimeGrant& granted) {
     if (trip["end"] == trip["start"]) trip["end"] = nullptr;
     trip["start"] = nullptr;

@@ -5,9 +5,10 @@ import time
 
 import pytest
 
+from cluster_actions import await_format
 from command_devices import UNLOCK, reply, send_command, take_commands
 from http_api import ApiClient, client_of, run_naru, with_api
-from narud_server import let_pass
+from narud_server import let_pass, wait_until
 
 T0 = 1_767_258_000_000  # 2026-01-01T09:00:00Z
 BROKER_SETTINGS = with_api()
@@ -131,3 +132,18 @@ def test_no_command_is_sent_before_the_range(broker):
 def test_a_bad_range_creates_no_token(broker, fields):
     status, answer = broker.api("POST", "/v1/tokens", {"name": "x", "role": "viewer", **fields})
     assert status == 400 and "from" in answer["error"]
+
+
+def test_every_node_gives_a_renter_the_same_past_and_its_left_out(start_cluster, join):
+    nodes = await_format(start_cluster(BROKER_SETTINGS, BROKER_SECTIONS))
+    car = join(nodes[0])
+    for second in *range(8), 1, 5:
+        values = {"t": T0 + second * 1000, "speed": 9, "lat": 37 + second / 1e4, "lon": 127}
+        car.publish("vehicles/car/telemetry", json.dumps(values), 1)
+    token = client_of(nodes[0], "viewer", **{"from": T0 + 3000, "to": T0 + 6000}).token
+    renters = [ApiClient(node, token) for node in nodes]
+    wait_until(lambda: all(each.get("/v1/identity").status == 200 for each in renters))
+    for route in "history", "track", "events", "trips":
+        first, *others = (each.get(f"/v1/devices/car/{route}").expect() for each in renters)
+        assert others == [first, first]
+    assert first["left_out"] == {"from": T0 + 3000, "to": T0 + 5000}
