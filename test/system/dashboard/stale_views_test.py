@@ -103,6 +103,21 @@ def test_a_save_undoes_no_change_of_a_colleague(site, open_tab):
     expect(tab.card("Definition")).to_contain_text("someone has deleted")
 
 
+def test_a_change_just_before_the_save_stays(site, open_tab):
+    def overtake(route) -> None:
+        if route.request.method == "PUT":
+            site.api("PUT", "/v1/alerts/raced", {"when": "speed > 70"})
+        route.continue_()
+
+    assert site.api("PUT", "/v1/alerts/raced", {"when": "speed > 90"})[0] == 201
+    tab = open_tab(site).log_in()
+    tab.go("alert/raced").route("**/v1/alerts/raced*", overtake)
+    tab.fill(For="30s")
+    tab.button("Save alert").click()
+    expect(tab.card("Definition")).to_contain_text("someone has changed")
+    assert site.get("/v1/alerts/raced")["when"] == "speed > 70"
+
+
 def test_a_trip_shows_its_whole_duration(site, open_tab):
     trip = site.api("POST", "/v1/devices/car1/trips/drive/end")[1]
     trip["started_at"] = trip["ended_at"] - 7_145_000

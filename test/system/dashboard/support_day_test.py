@@ -145,7 +145,7 @@ def test_input_and_pages_outlast_a_visit_elsewhere(site, open_tab):
 def test_a_slow_save_leaves_the_next_page_alone(site, open_tab):
     tab, held = open_tab(site).log_in(), []
     page = tab.go("alert")
-    page.route("**/v1/alerts/far", lambda route: held.append(route))
+    page.route("**/v1/alerts/far?*", lambda route: held.append(route))
     tab.fill(Name="far", When="km = far")
     tab.button("Save alert").click()
     tab.go("trip")

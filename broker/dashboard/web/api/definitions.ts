@@ -1,12 +1,36 @@
 // The collections of named definitions: alerts, trips and zones.
 import { linesOf } from "../ui/format";
-import { call, get, getOrNull, path } from "./client";
+import { ApiError, call, get, getOrNull, path } from "./client";
 import type { JsonObject } from "./types";
 
 export type Definition = JsonObject & { name: string; source: "file" | "api"; problem?: string };
 
 export async function listDefinitions<T = Definition>(collection: string): Promise<T[]> {
   return (await get<Record<string, T[]>>(path(collection)))[collection] ?? [];
+}
+
+/** A definition as it is now. A node of an earlier release gives no version. */
+type Current = JsonObject & { version?: number };
+
+export async function readDefinition(url: string): Promise<Current> {
+  const current = await getOrNull<Current>(`${url}?with_version=true`);
+  if (!current) throw new Error("Nothing was saved, because someone has deleted this definition.");
+  return current;
+}
+
+/** Fails unless the definition still has this version. Version 0 means that it does not exist. */
+export async function putDefinition(
+  url: string,
+  body: object,
+  version: number | undefined,
+): Promise<void> {
+  try {
+    await call("PUT", version === undefined ? url : `${url}?if_version=${version}`, body);
+  } catch (error) {
+    // A cluster below format version 4 refuses the parameter itself.
+    if (!(error instanceof ApiError && error.message.startsWith("if_version "))) throw error;
+    await call("PUT", url, body);
+  }
 }
 
 /** Unlike a plain PUT, it does not replace a definition of the same name. */
@@ -18,7 +42,7 @@ export async function createDefinition(
   if ((await listDefinitions(collection)).some((each) => each.name === name)) {
     throw new Error(`The name ${name} is in use. Choose another name.`);
   }
-  await call("PUT", path([collection, name]), body);
+  await putDefinition(path([collection, name]), body, 0);
 }
 
 /**
@@ -29,7 +53,8 @@ export function withOptions(
   original: JsonObject = {},
   changes: Record<string, string>,
 ): JsonObject {
-  const isOption = (key: string) => !["name", "source", "problem", "warnings"].includes(key);
+  const isOption = (key: string) =>
+    !["name", "version", "source", "problem", "warnings"].includes(key);
   const entries = Object.entries({ ...original, ...changes });
   return Object.fromEntries(
     entries.filter(([key]) => isOption(key) && changes[key]?.trim() !== ""),
@@ -44,9 +69,8 @@ export async function mergeEdits(
   url: string,
   loaded: JsonObject,
   edited: JsonObject,
-): Promise<JsonObject> {
-  const current = await getOrNull<JsonObject>(url);
-  if (!current) throw new Error("Nothing was saved, because someone has deleted this definition.");
+): Promise<[JsonObject, version: number | undefined]> {
+  const current = await readDefinition(url);
   const [base, merged] = [withOptions(loaded, {}), withOptions(current, {})];
   for (const key of Object.keys({ ...base, ...edited })) {
     const [before, ours, theirs] = [base, edited, merged].map((each) => linesOf(each[key]));
@@ -60,10 +84,11 @@ export async function mergeEdits(
     if (value === undefined) delete merged[key];
     else merged[key] = value;
   }
-  return merged;
+  return [merged, current.version];
 }
 
 /** Applies the edits to the definition as it is now, so that a colleague's changes stay. */
 export async function editDefinition(url: string, edits: Record<string, string>): Promise<void> {
-  await call("PUT", url, withOptions(await get<JsonObject>(url), edits));
+  const current = await readDefinition(url);
+  await putDefinition(url, withOptions(current, edits), current.version);
 }

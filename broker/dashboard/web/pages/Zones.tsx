@@ -2,7 +2,12 @@
 import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
 import { call, path } from "../api/client";
-import { createDefinition, listDefinitions } from "../api/definitions";
+import {
+  createDefinition,
+  listDefinitions,
+  putDefinition,
+  readDefinition,
+} from "../api/definitions";
 import { useAction, useDraft, useGet, usePoll } from "../api/hooks";
 import { may } from "../api/session";
 import type { LonLat, ZoneShape } from "../api/types";
@@ -121,8 +126,8 @@ function NewZone(props: {
 
 async function changeMargin(name: string, margin_m: number): Promise<void> {
   const url = path(["zones", name]);
-  const { geojson } = await call<{ geojson: unknown }>("GET", url);
-  await call("PUT", url, { geojson, margin_m });
+  const { geojson, version } = await readDefinition(url);
+  await putDefinition(url, { geojson, margin_m }, version);
 }
 
 function ZoneTable({ zones, onChanged }: { zones: Zone[]; onChanged: () => void }) {

@@ -1,7 +1,7 @@
 // API tokens, MQTT users and ACL entries.
 import type { VNode } from "preact";
-import { call, getOrNull, path } from "../../api/client";
-import { editDefinition, withOptions } from "../../api/definitions";
+import { getOrNull, path } from "../../api/client";
+import { editDefinition, putDefinition, withOptions } from "../../api/definitions";
 import { may } from "../../api/session";
 import type { JsonObject } from "../../api/types";
 import { href } from "../../router";
@@ -36,7 +36,7 @@ const ACL: Input[] = [
 async function create(collection: string, { name = "", ...options }: Values) {
   const url = path([collection, name]);
   if (await getOrNull(url)) throw new Error(`The name ${name} is in use. Choose another name.`);
-  await call("PUT", url, withOptions({}, options));
+  await putDefinition(url, withOptions({}, options), 0);
 }
 
 function editorOf(collection: string, noun: string, inputs: Input[]) {

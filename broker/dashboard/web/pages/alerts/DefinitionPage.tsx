@@ -6,6 +6,7 @@ import {
   createDefinition,
   listDefinitions,
   mergeEdits,
+  putDefinition,
   withOptions,
   type Definition,
 } from "../../api/definitions";
@@ -33,7 +34,7 @@ function Editor({ kind, original }: { kind: Kind; original?: Definition }) {
   const saved = useSaved();
   const save = async () => {
     const url = path([kind.collection, name]);
-    if (original) await call("PUT", url, await mergeEdits(url, original, definition));
+    if (original) await putDefinition(url, ...(await mergeEdits(url, original, definition)));
     else await createDefinition(kind.collection, name, definition);
     saved("alerts");
   };

@@ -2,20 +2,26 @@
 import type { VNode } from "preact";
 import type { AlertEvent, Trip } from "../../api/types";
 import { count, distance, duration, moment, number, readings, words } from "../../ui/format";
-import { Card, Empty, Note, Table, When } from "../../ui/parts";
+import { Card, Empty, Note, Table, Warnings, When } from "../../ui/parts";
 import { EventTable } from "../alerts/EventTable";
 import { useRanged, type Range } from "./range";
 
-type Page = { next: string | null; left_out?: { samples: number; from: number; to: number } };
+type Page = {
+  next: string | null;
+  warnings?: string[];
+  left_out?: { samples?: number; from: number; to: number };
+};
 
 function Incomplete({ page }: { page?: Page }) {
-  const { next, left_out } = page ?? {};
+  const { next, warnings, left_out } = page ?? {};
   return (
     <>
       {next && <Note tone="warn">The newest are missing. Choose a shorter range.</Note>}
+      <Warnings texts={warnings} />
       {left_out && (
         <Note tone="warn">
-          Left out, as pending, too late or repeated: {count(left_out.samples, "sample")} from{" "}
+          Left out, as pending, too late or repeated:{" "}
+          {left_out.samples ? count(left_out.samples, "sample") : "samples"} from{" "}
           {moment(left_out.from)} to {moment(left_out.to)}.
         </Note>
       )}

@@ -7,7 +7,7 @@ import type { Device, LonLat } from "../../api/types";
 import { VehicleMap } from "../../map/VehicleMap";
 import { download } from "../../ui/download";
 import { number } from "../../ui/format";
-import { Card, Empty, Failure, Note, Time } from "../../ui/parts";
+import { Card, Empty, Failure, Note, Time, Warnings } from "../../ui/parts";
 import { timesOf, useRanged, type Range } from "./range";
 
 const DOWNLOAD_POINTS = 10_000;
@@ -17,6 +17,7 @@ const FORMATS = { GeoJSON: "application/geo+json", GPX: "application/gpx+xml", C
 interface Track {
   geometry: { coordinates: LonLat[] };
   properties: { truncated?: boolean };
+  warnings?: string[];
 }
 
 function Downloads({ id, range }: { id: string; range: Range }) {
@@ -91,6 +92,7 @@ export function Location({ device, range }: { device: Device; range: Range }): V
         </Empty>
       )}
       {data?.properties.truncated && <Note tone="warn">{TRUNCATED}</Note>}
+      <Warnings texts={data?.warnings} />
       {track && <Downloads id={id} range={range} />}
       {position && (error || (data && !track)) && (
         <p class="pager detail">

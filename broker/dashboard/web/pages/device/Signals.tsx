@@ -5,7 +5,7 @@ import type { DeviceState, Json } from "../../api/types";
 import { useParameter } from "../../router";
 import { Chart } from "../../ui/Chart";
 import { leaves } from "../../ui/format";
-import { Card, Note } from "../../ui/parts";
+import { Card, Note, Warnings } from "../../ui/parts";
 import { findOutliers } from "./outliers";
 import { timesOf, useRanged, type Range } from "./range";
 
@@ -93,6 +93,7 @@ export function Signals({
     signals: Record<string, [number, Json][]>;
     thinned: boolean;
     truncated: boolean;
+    warnings?: string[];
   }>(signals ? id : null, "history", range, { signals, points: POINTS });
   const past = new Map(Object.entries(history.data?.signals ?? {}));
   if (names.length === 0) return null;
@@ -130,6 +131,7 @@ export function Signals({
         {history.data?.truncated && (
           <Note tone="warn">The charts are incomplete. Choose a shorter range.</Note>
         )}
+        <Warnings texts={history.data?.warnings} />
         <div class="charts">
           {shown.map((name) => (
             <Signal

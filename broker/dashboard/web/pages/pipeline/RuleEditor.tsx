@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
 import { call, path } from "../../api/client";
-import { mergeEdits } from "../../api/definitions";
+import { mergeEdits, putDefinition } from "../../api/definitions";
 import { useAction, useDraft } from "../../api/hooks";
 import { may } from "../../api/session";
 import type { JsonObject, Rule, Stream } from "../../api/types";
@@ -154,15 +154,16 @@ async function save(name: string, edited: JsonObject, loaded?: JsonObject): Prom
   if (!loaded && rules.some((rule) => rule.name === name)) {
     throw new Error(`A rule named ${name} exists. Choose another name.`);
   }
-  const definition = loaded ? await mergeEdits(path(["rules", name]), loaded, edited) : edited;
+  const url = path(["rules", name]);
+  const [definition, version] = loaded ? await mergeEdits(url, loaded, edited) : [edited, 0];
   // An invalid rule must not leave a new stream behind.
   await call("POST", path(["rules", name, "test"]), { rule: definition, topic: "check" });
   const target = linesOf(definition.to).trim();
   const { streams } = await call<{ streams: Stream[] }>("GET", path("streams"));
   if (target !== "$state" && !streams.some((stream) => stream.name === target)) {
-    await call("PUT", path(["streams", target]), {});
+    await putDefinition(path(["streams", target]), {}, 0);
   }
-  await call("PUT", path(["rules", name]), definition);
+  await putDefinition(url, definition, version);
 }
 
 export function RuleEditor({ name, original }: { name?: string; original: JsonObject }): VNode {

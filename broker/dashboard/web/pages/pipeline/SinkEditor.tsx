@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
 import { call, path } from "../../api/client";
-import { mergeEdits } from "../../api/definitions";
+import { mergeEdits, putDefinition } from "../../api/definitions";
 import { useAction, useDraft } from "../../api/hooks";
 import type { Connector, JsonObject, SinkOption, SinkOptions } from "../../api/types";
 import { useSaved } from "../../drafts";
@@ -27,8 +27,9 @@ async function save(name: string, edited: JsonObject, loaded?: JsonObject): Prom
   if (!loaded && sinks.some((sink) => sink.name === name)) {
     throw new Error(`A sink named ${name} exists. Choose another name.`);
   }
-  const definition = loaded ? await mergeEdits(path(["sinks", name]), loaded, edited) : edited;
-  await call("PUT", path(["sinks", name]), definition);
+  const url = path(["sinks", name]);
+  const [definition, version] = loaded ? await mergeEdits(url, loaded, edited) : [edited, 0];
+  await putDefinition(url, definition, version);
 }
 
 function placeholderOf(option: SinkOption): string {
