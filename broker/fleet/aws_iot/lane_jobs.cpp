@@ -30,6 +30,19 @@ bool is_job_overdue(const CommandRow& row, StoreMillis now) {
   return (state_of(row) == CommandState::running ? due_at(row) : row.expires_at) <= now;
 }
 
+// An overdue job stays in the lists, so that its device can report on it, but is never the next.
+std::vector<const CommandRow*> without_overdue(std::vector<const CommandRow*> rows,
+                                               StoreMillis now) {
+  std::erase_if(rows, [now](const CommandRow* row) { return is_job_overdue(*row, now); });
+  return rows;
+}
+
+// Returns true if the command was ended for its device, which may still work on it.
+bool was_withdrawn_from_device(const CommandRow& row) {
+  return has_ended(state_of(row)) && !device_may_report(state_of(row)) &&
+         std::ranges::count(row.steps, CommandState::delivered, &storage::CommandStep::state) != 0;
+}
+
 // A device's first report also adds the step `delivered`, in the same record.
 std::optional<CommandState> state_before_last_record(const CommandRow& row) {
   if (row.steps.size() < 2) return std::nullopt;
@@ -71,7 +84,7 @@ LaneJobs::Rows LaneJobs::pending(LaneState& lane, BytesView device) {
   Rows rows;
   for (const CommandRow* stored : lane.ledger().open_of(device)) {
     const CommandRow* const row = commands_.latest(lane, device, stored->id);
-    const bool is_open = !has_ended(state_of(*row)) && !is_job_overdue(*row, context_.store_now);
+    const bool is_open = !has_ended(state_of(*row)) && due_at(*row) > context_.store_now;
     if (is_open && is_job(*row) && !is_held(lane, *row)) rows.push_back(row);
   }
   std::ranges::sort(rows, {},
@@ -95,7 +108,7 @@ bool LaneJobs::shows_document(LaneState& lane, const CommandRow& row) {
 }
 
 const CommandRow* LaneJobs::next_job(LaneState& lane, const Rows& rows, bool is_fetch) {
-  for (const CommandRow* row : rows) {
+  for (const CommandRow* row : without_overdue(rows, context_.store_now)) {
     if (!is_fetch || hand_out(lane, *row)) return row;
   }
   return nullptr;
@@ -298,7 +311,7 @@ void LaneJobs::on_committed(LaneState& lane, const CommandRow& row) {
   const bool wants_list = was_pending != is_pending && replies_.is_wanted(list_topic);
   if (!wants_list && !replies_.is_wanted(next_topic)) return;
 
-  const Rows rows = pending(lane, row.device);
+  const Rows listed = pending(lane, row.device), rows = without_overdue(listed, context_.store_now);
   const auto other =
       std::ranges::find_if(rows, [&](const CommandRow* each) { return each->id != row.id; });
   const auto is_first = [&](CommandState state) {
@@ -307,7 +320,7 @@ void LaneJobs::on_committed(LaneState& lane, const CommandRow& row) {
   const bool next_changed =
       (was_pending && is_first(*before)) != (is_pending && is_first(state_of(row)));
 
-  if (wants_list) notify_list(row.device, rows);
+  if (wants_list) notify_list(row.device, listed);
   if (next_changed) notify_next(lane, row.device, rows);
 }
 
@@ -322,11 +335,18 @@ bool LaneJobs::is_listening(LaneState& lane, BytesView device, BytesView topic) 
 
 void LaneJobs::repeat_notices(LaneState& lane, BytesView device) {
   if (!may_be_online(device)) return;
-  const Rows rows = pending(lane, device);
-  if (rows.empty()) return;
-  const bool has_started = is_job_in_progress(state_of(*rows.front()));
-  notify_list(device, rows);
-  if (!has_started) notify_next(lane, device, rows);
+  constexpr std::size_t recent_max = 10;
+  const Rows listed = pending(lane, device), rows = without_overdue(listed, context_.store_now);
+  const auto is_withdrawn_job = [&](const CommandRow* row) {
+    return was_withdrawn_from_device(*row) && is_job(*row);
+  };
+  if (listed.empty() &&
+      std::ranges::none_of(lane.ledger().of(device, recent_max), is_withdrawn_job))
+    return;
+  const bool is_next_queued = !rows.empty() && !is_job_in_progress(state_of(*rows.front()));
+  notify_list(device, listed);
+  // An empty notice would tell the device to abandon an overdue job.
+  if (listed.empty() || is_next_queued) notify_next(lane, device, rows);
 }
 
 void LaneJobs::notify_list(BytesView device, Rows rows) {
@@ -345,14 +365,15 @@ void LaneJobs::notify_next(LaneState& lane, BytesView device, const Rows& rows) 
   const Bytes topic = job_topic(device, "notify-next");
   if (!replies_.is_wanted(topic)) return;
   // Only a notice to the device's own client counts as a fetch. This lane cannot tell its programs
-  // from other subscribers, so a job that is announced to them stays queued.
+  // from other subscribers, so a job that is announced to them stays queued, and a guard that
+  // fails only withholds the notice.
   const bool is_fetch = is_listening(lane, device, topic);
   if (!is_fetch && !rows.empty() && LaneGuards::find(lane, *rows.front())) {
     const bool may_reach_program = !context_.settings.fleet.client_id_suffixes.empty() &&
                                    clients_.find(device) != nullptr &&
                                    publisher_.has_subscriber(topic);
     const bool has_started = is_job_in_progress(state_of(*rows.front()));
-    if (!may_reach_program || (!has_started && !commands_.pass_guard(lane, *rows.front()))) return;
+    if (!may_reach_program || (!has_started && !commands_.may_repeat(lane, *rows.front()))) return;
   }
   const CommandRow* const next = next_job(lane, rows, is_fetch);
   // If the end of an earlier job is not committed yet, that commit announces the next job.

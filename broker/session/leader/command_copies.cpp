@@ -70,7 +70,7 @@ bool CommandCopies::send(LaneState& lane, const CommandRow& row, ConnectionId co
   LaneCommands& commands = parts_.commands;
   const CommandRow& latest = *commands.latest(lane, row.device, row.id);
   if (has_ended(state_of(latest)) || latest.expires_at <= context_.store_now ||
-      context_.ask(&CommandDelivery::claims, row))
+      context_.ask(&CommandDelivery::claims, latest))
     return false;
   const bool may_send = state_of(latest) <= CommandState::sent ? commands.pass_guard(lane, row)
                                                                : commands.may_repeat(lane, row);

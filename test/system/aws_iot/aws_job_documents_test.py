@@ -48,6 +48,7 @@ def test_only_a_report_keeps_a_job_beyond_its_expiry(broker, join, guard) -> Non
     send_command(broker, car.client_id, "next")
     await_command(broker, car.client_id, "clock", "expired")
     assert "jobDocument" not in ask(car, "lost/get")["execution"]
+    assert [job["jobId"] for job in ask(car, "get")["inProgressJobs"]] == ["lost"]
     assert ask(car, "start-next")["execution"]["jobId"] == "next"
     assert "code" not in ask(car, "lost/update", status="IN_PROGRESS")
     assert "jobDocument" in ask(car, "lost/get")["execution"]
@@ -58,3 +59,26 @@ def test_a_withdrawn_job_without_a_guard_has_no_document(broker, join) -> None:
     send_command(broker, car.client_id, "j")
     assert broker.api("DELETE", f"/v1/devices/{car.client_id}/commands/j")[0] == 200
     assert "jobDocument" not in ask(car, "j/get")["execution"]
+
+
+def test_a_monitor_makes_no_guard_reject(start_broker, fleet, join, tmp_path) -> None:
+    (tmp_path / "acl").write_text("topic readwrite $aws/#\n")
+    broker = start_broker(fleet.settings(f"clientid_suffix -ota\nacl_file {tmp_path}/acl"))
+    car, monitor = join(broker), join(broker)
+    monitor.subscribe("$aws/things/+/jobs/notify-next", 1)
+    report(broker, car.client_id, speed=50)
+    send_command(broker, car.client_id, "j", **GUARDS[1])
+    report(broker, car.client_id, speed=0)
+    assert "jobDocument" in ask(car, "j/get")["execution"]
+
+
+@pytest.mark.parametrize("fetch", ["j/get", "start-next"])
+def test_a_fetched_job_is_not_among_the_open_commands(broker, join, fetch) -> None:
+    car = join(broker)
+    send_command(broker, car.client_id, "j")
+    assert "jobDocument" in ask(car, fetch)["execution"]
+    take_commands(car)
+    send_command(broker, car.client_id, "c")
+    assert json.loads(car.take().payload)["id"] == "c"
+    car.publish(f"$commands/{car.client_id}/get")
+    assert json.loads(car.take().payload)["id"] == "c"
