@@ -211,12 +211,20 @@ void Group::count_vote(Node voter, bool is_restored, Instant now) {
 
 void Group::become_leader(Instant now) {
   role_ = Role::leader;
-  if (std::exchange(state_.is_restored, false)) saves_.is_dirty = true;
+  // Each committed entry was on a majority, so only a restored majority can have lost one.
+  const bool may_lack_entries = election_.restored >= log_.configuration().majority();
+  if (state_.is_restored && !may_lack_entries) end_restore();
   leader_ = std::make_unique<Leading>();
+  leader_->may_lack_entries = may_lack_entries;
   leader_->heartbeat_at = now + settings_.heartbeat;
   track_followers(now);
   log_.append({state_.term, 0, nullptr, {}});
   leader_->term_start = log_.last().index;
+}
+
+void Group::end_restore() {
+  state_.is_restored = false;
+  saves_.is_dirty = true;
 }
 
 void Group::on(Node from, const TimeoutNow& timeout, Instant now) {
@@ -292,8 +300,7 @@ void Group::acknowledge() {
   const Index index = std::min(following_.verified, synced);
   if (following_.catches_up_at != 0 && std::min(index, commit_) >= following_.catches_up_at) {
     following_.catches_up_at = 0;
-    state_.is_restored = false;
-    saves_.is_dirty = true;
+    end_restore();
   }
   respond(AppendResult::synced, {0, index});
 }
@@ -338,7 +345,8 @@ Index Group::propose(EntryData data, std::uint64_t time,
 
 bool Group::change_configuration(Configuration next, Instant now) {
   const Configuration& current = log_.configuration();
-  if (!accepts_proposals() || commit_ < std::max(current.index, term_start())) return false;
+  if (!accepts_proposals() || must_record_loss() || commit_ < std::max(current.index, term_start()))
+    return false;
   const auto added =
       std::ranges::count_if(next.voters, [&](Node n) { return !current.is_voter(n); });
   const auto removed =
@@ -378,7 +386,8 @@ void Group::on(Node from, const AppendResponse& response, Instant now) {
   FollowerProgress* const follower = find_follower(from);
   if (follower == nullptr || response.term != state_.term) return;
   follower->on_response(response, log_, now);
-  if (response.catches_up_at == log_.last().index + 1 && accepts_proposals()) propose(nullptr, 0);
+  if (response.catches_up_at == log_.last().index + 1 && accepts_proposals() && !must_record_loss())
+    propose(nullptr, 0);
   if (follower->match() > commit_) advance_commit();
 }
 
@@ -403,6 +412,7 @@ void Group::advance_commit() {
   };
   consider(log_.synced());
   for (const FollowerProgress& each : leader_->followers) consider(each.match());
+  if (state_.is_restored && commit_ > term_start()) end_restore();
 }
 
 void Group::tick_leader(Instant now) {

@@ -89,6 +89,12 @@ class Group {
 
   // Returns true if this replica leads and is not transferring its leadership.
   bool accepts_proposals() const { return leader_ && leader_->successor == 0; }
+  // Returns true if a restored majority has elected this leader, which has proposed nothing yet.
+  // Committed entries may be lost, and the caller's first proposal must record that. The replicas
+  // stay restored until it is committed, so otherwise the next leader finds the loss again.
+  bool must_record_loss() const {
+    return leader_ && leader_->may_lack_entries && log_.last().index == leader_->term_start;
+  }
   // Returns the entry's index. REQUIRES: accepts_proposals().
   Index propose(EntryData data, std::uint64_t time,
                 std::shared_ptr<const Attachment> attachment = nullptr);
@@ -173,6 +179,7 @@ class Group {
     Node successor = 0;  // Set during a transfer.
     Instant transfer_until{};
     bool has_sent_timeout = false;
+    bool may_lack_entries = false;  // Set if most voters were restored at the election.
   };
   struct Saves {
     bool is_dirty = false;          // State has changed since the last begin_save().
@@ -194,6 +201,7 @@ class Group {
   void campaign(Role role, bool is_transfer, Instant now);
   void count_vote(Node voter, bool is_restored, Instant now);
   void become_leader(Instant now);
+  void end_restore();
   void restart_timer(Instant now, Duration wait);
   bool hears_leader(Instant now) const;
   bool is_quorum(std::size_t voters, std::size_t restored) const;

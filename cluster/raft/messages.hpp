@@ -177,7 +177,8 @@ struct State {
   // Set when the store may have lost synced writes, as after a restore. Its votes and
   // acknowledgements then count only if all voters agree. Cleared when it leads, or has synced an
   // entry that was appended and committed after its start. Only such an entry proves that the
-  // leader was not deposed with a vote that this replica has lost.
+  // leader was not deposed with a vote that this replica has lost. For the leader of a restored
+  // majority, see Group::must_record_loss().
   //
   // No message sent before the restore may reach it. With fewer than three voters, all of them
   // together can miss a configuration change that only the lost writes recorded.

@@ -262,7 +262,8 @@ Result<Recovered> Node::recover_lanes() {
       !membership_.replication || (membership_.replication->recovery().logs.is_new() &&
                                    membership_.directory->members.size() == 1);
   if (membership_.replication) {
-    membership_.replication->recovery().finish(*recovered, is_rolled_back, store_.first_rows);
+    membership_.replication->recovery().finish(*recovered, is_rolled_back && !has_only_copy,
+                                               store_.first_rows);
   }
   if (is_rolled_back && has_only_copy) {
     log(Severity::notice, "store_rolled_back",

@@ -48,6 +48,13 @@ bool ReplicaSteering::awaits_handover(const cluster::Directory& directory) const
 }
 
 void ReplicaSteering::steer(GroupId id, const cluster::Directory& directory) {
+  if (const raft::Group& group = replicas_[id].group; group.must_record_loss()) {
+    // A witness cannot record a lane's loss, and a restored replica takes no transfer. Once another
+    // voter has the whole log, that voter can win an election.
+    if (settings_.is_witness && id != cluster::cluster_log && group.commit() >= group.term_start())
+      replicas_.touch(id).group.step_down(host_.now());
+    return;
+  }
   if (auto next = next_configuration(replicas_[id].group, directory.groups[id].replicas)) {
     replicas_.touch(id).group.change_configuration(std::move(*next), host_.now());
     return;

@@ -35,6 +35,7 @@ struct LoadedLane {
   std::vector<Arrived> arrived;
   std::uint32_t term = 0;  // The Raft term in which it is led; 0 if the lane is not replicated.
   WallMillis lost_at = 0;  // See GroupPlan.
+  bool is_rolled_back = false;  // Set if most of its replicas have just lost writes.
 };
 
 class LaneHandover {

@@ -387,9 +387,27 @@ TEST_CASE("raft: a group that is restored as a whole needs all voters once", "[r
   CHECK_FALSE(cluster.elect(1));
   cluster.network.heal();
   REQUIRE(cluster.elect(1));
+  REQUIRE(cluster.commits(1));
   cluster.run(Seconds{1});
   cluster.isolate(3);
   CHECK(cluster.commits(1));
+}
+
+TEST_CASE("raft: a restored majority stays restored until its loss is recorded", "[raft]") {
+  ScriptedCluster cluster;
+  for (Node node = 1; node <= 2; ++node) {
+    cluster.restore_backup(node, testing::ModelDisk{cluster.replica(node).disk});
+  }
+  for (Node node = 1; node <= 3; ++node) {
+    REQUIRE(cluster.elect(node));
+    cluster.run(Seconds{1});
+    CHECK(cluster.group(node).must_record_loss());
+    if (node == 3) REQUIRE(cluster.commits(node));
+    cluster.run(Seconds{1});
+    cluster.restart(node);
+  }
+  REQUIRE(cluster.elect(1));
+  CHECK_FALSE(cluster.group(1).must_record_loss());
 }
 
 TEST_CASE("raft: restore() folds saves", "[raft]") {
