@@ -80,17 +80,14 @@ bool SettingsWatch::is_disputed(const std::string& setting,
   const std::lock_guard lock{mutex_};
   const auto own = own_.find(setting);
   if (own == own_.end()) return false;
-  int lead = 1;
+  std::size_t agreeing = 1;
   for (const MemberFacts& member : members) {
-    if (!member.linked || member.state == "self") continue;
     const auto theirs = theirs_.find(member.number);
-    if (theirs == theirs_.end()) {
-      --lead;
-    } else if (theirs->second.contains(setting)) {
-      lead += theirs->second.at(setting) == own->second ? 1 : -1;
-    }
+    if (member.state == "self" || theirs == theirs_.end()) continue;
+    const auto value = theirs->second.find(setting);
+    if (value != theirs->second.end() && value->second == own->second) ++agreeing;
   }
-  return lead <= 0;
+  return 2 * agreeing <= members.size();
 }
 
 void SettingsWatch::add_to(std::vector<MemberFacts>& members) const {

@@ -29,8 +29,8 @@ class SettingsWatch {
   // Fills in MemberFacts::settings, and the versions and problems.
   void add_to(std::vector<MemberFacts>& members) const;
 
-  // Returns true if at least half of the reachable members have another value for this setting, or
-  // have not answered yet.
+  // Returns true unless a majority of all members has this node's value of the setting. An
+  // unreachable member counts with its last answer.
   bool is_disputed(const std::string& setting, const std::vector<MemberFacts>& members) const;
 
  private:

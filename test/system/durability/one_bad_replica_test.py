@@ -4,7 +4,7 @@ import contextlib
 import os
 
 import pytest
-from cluster_actions import await_format, await_problem, naru, restore
+from cluster_actions import await_format, await_links, await_problem, naru, restore
 from narud_server import DEFAULT_SECTIONS, let_pass, wait_until
 from replicated_cluster import await_settled, await_leaders, pin_leaders
 from small_disk import SmallDisk
@@ -51,6 +51,21 @@ def test_a_retention_that_the_others_lack_deletes_nothing(start_cluster):
     pin_leaders(nodes)
     let_pass(4)
     assert stored_numbers(reader) == REPORTS
+
+
+@pytest.mark.unreplicated
+def test_a_node_that_starts_alone_does_not_shorten_a_retention(start_cluster):
+    nodes = odd, *others = start_cluster("", DEFAULT_SECTIONS)
+    assert send_reports(odd, REPORTS, cars=100) == REPORTS
+    for node in nodes:
+        node.terminate()
+    odd.sections = odd.sections.replace("retention 48h", "retention 1s")
+    odd.start()
+    let_pass(4)
+    for node in others:
+        node.start()
+    await_links(nodes)
+    assert stored_numbers(odd) == REPORTS
 
 
 def test_an_emptied_log_does_not_outvote_an_intact_one(start_cluster):
