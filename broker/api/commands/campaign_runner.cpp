@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "broker/api/call/command_request.hpp"
 #include "broker/api/call/control.hpp"
 #include "broker/api/commands/campaign_progress.hpp"
 #include "broker/net/http/no_throw.hpp"
@@ -19,6 +20,16 @@ constexpr Duration count_time_per_device{10};  // Keeps counting below a percent
 constexpr int quiet_count_factor = 4, ended_count_factor = 200;
 constexpr WallMillis preparation_time = 600'000;
 constexpr std::size_t ended_campaigns_max = 200, ended_devices_max = 2'000'000;
+
+// Returns true if a scheduled campaign has sent nothing, and commands that were sent on time would
+// have expired.
+bool has_missed_start(const Campaign& campaign, WallMillis now) {
+  if (campaign.stage != Stage::running || campaign.sent != 0 ||
+      campaign.plan.start_at <= campaign.created_at)
+    return false;
+  const auto command = parse_command(campaign.plan.command);
+  return command && now >= campaign.plan.start_at + command->expires_s * 1000;
+}
 
 }  // namespace
 
@@ -106,7 +117,10 @@ awaitable<Duration> CampaignRunner::advance(Campaign campaign) {
   auto counting = count(&campaign, pace);
   const bool is_counted = co_await std::move(counting);
   bool has_moved = false;
-  if (campaign.ended_at == 0 && !is_stopped_) {
+  if (has_missed_start(campaign, control_.wall())) {
+    campaign.stage = Stage::aborted;
+    has_moved = true;
+  } else if (campaign.ended_at == 0 && !is_stopped_) {
     auto moving = campaign.is_stopped() ? withdraw(&campaign) : send(&campaign, pace);
     has_moved = co_await std::move(moving);
   }

@@ -14,6 +14,7 @@ from http_api import client_of, run_naru, with_api
 from narud_server import naru_binary, wait_until
 from raw_mqtt import V5, keep, let_quiet, reconnect
 from replicated_cluster import ReplicatedCluster, await_settled, await_leaders
+from stepped_clock import SteppedClock
 
 BROKER_SETTINGS = with_api("max_api_request_rate 0")
 CAMPAIGNS = "/v1/campaigns"
@@ -135,6 +136,20 @@ def test_a_pattern_and_a_condition_select_known_devices(broker, api, cars):
 def test_a_pattern_selects_a_device_that_has_just_connected(api, cars):
     cars("fresh", 3)
     assert start(api, "fresh", match="fresh*")["devices"] == 3
+
+
+@pytest.mark.unsanitized
+def test_a_campaign_that_misses_its_start_by_its_expiry_aborts(start_broker):
+    node = start_broker(BROKER_SETTINGS)
+    api, start_at = client_of(node, "commander"), int(time.time() + 3600) * 1000
+    for name, expires_s in ("missed", 600), ("late", 7200):
+        command = {**UNLOCK, "expires_s": expires_s}
+        start(api, name, devices=["car"], start_at=start_at, command=command)
+    node.terminate()
+    SteppedClock(node).set(7200)
+    api = client_of(node.start(), "commander", "later")
+    await_campaign(api, "late", lambda each: totals_of(each) == {"queued": 1})
+    assert await_end(api, "missed") == ("aborted", {"pending": 1})
 
 
 def test_a_campaign_keeps_to_its_start_time_and_rate(api):
