@@ -5,6 +5,7 @@
 #include <set>
 #include "broker/fleet/alert/state_reading.hpp"
 #include "broker/rules/evidence.hpp"
+#include "broker/stream/offset_gaps.hpp"
 
 namespace naru::broker {
 
@@ -18,6 +19,10 @@ Bytes GuardCheck::check(LaneState& lane, BytesView device, const CommandGuard& g
   known.now = context_.wall;
   Bytes failure =
       check_guard(guard, device, draft.state.reported, context_.wall, connected_at, known);
+  const WallMillis lost_at = time_of_loss(lane.offset_floor(), context_.wall + clock_tolerance);
+  if (failure.empty() && lost_at > connected_at &&
+      !check_guard(guard, device, draft.state.reported, context_.wall, lost_at, known).empty())
+    failure = "the values are not known: they were measured before a restore or a loss of data";
   if (guard.for_s != 0) {
     const std::uint64_t held_s =
         states_.runs().held_ms(lane, device, draft.state, guard, connected_at) / 1000;

@@ -135,6 +135,8 @@ def restore_from_backup(fleet, directory):
 
     wait_until(is_released, 2 * PATIENCE_SECONDS, "the release of the held commands")
     fleet.site.start()
+    for device in fleet.model.devices.values():
+        device.speed_is_fit = False
     for link in fleet.links():
         fleet.disconnect(link)
 
