@@ -3,6 +3,7 @@
 
 #include <array>
 
+#include "broker/fleet/device/usual_time.hpp"
 #include "broker/rules/unix_time.hpp"
 
 namespace naru::broker {

@@ -2,12 +2,15 @@
 #include "broker/fleet/history/sample_reader.hpp"
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 #include "broker/fleet/device/report.hpp"
+#include "broker/fleet/device/usual_time.hpp"
 #include "broker/mqtt/age_claim.hpp"
 #include "broker/rules/takes_topic.hpp"
-#include "broker/rules/unix_time.hpp"
+#include "broker/text/parse_number.hpp"
+#include "broker/text/take_prefix.hpp"
 #include "broker/text/take_until.hpp"
 
 namespace naru::broker {
@@ -38,28 +41,6 @@ StateLeaves leaves_of_object(BytesView json) {
   return report ? std::move(report->samples.front().update.reported) : StateLeaves{};
 }
 
-// Returns 0 unless the field has a date. A smaller number is a counter or an uptime.
-WallMillis time_in_field(const StateLeaves& values, BytesView name, const LocalTime& local) {
-  constexpr double year_2000 = 946'684'800'000;
-  const auto leaf = std::ranges::find(values, Bytes{name} + '\0', &StateLeaf::path);
-  if (leaf == values.end() || leaf->value.empty()) return 0;
-  Texts texts;
-  const double time =
-      unix_millis_of(value_of({kind_of_json(leaf->value[0]), leaf->value}, texts), local)
-          .value_or(0);
-  return time < year_2000
-             ? 0
-             : Evidence::of_stated_time(time, static_cast<WallMillis>(local.near)).measured_at;
-}
-
-WallMillis guess_time(const StateLeaves& values, const LocalTime& local) {
-  for (const BytesView name : usual_time_names) {
-    const WallMillis time = time_in_field(values, name, local);
-    if (time != 0) return time;
-  }
-  return 0;
-}
-
 // Of values with the same path, the last one counts.
 void sort_by_path(StateLeaves& values) {
   std::ranges::reverse(values);
@@ -76,6 +57,38 @@ void add_unselected(BytesView payload, std::vector<TimedSample>& samples) {
   for (StateLeaf& leaf : leaves_of_object(payload)) {
     if (!selected.contains(leaf.path)) samples.back().values.push_back(std::move(leaf));
   }
+}
+
+// Returns what the update of a shadow's `documents` has written, at the times of its metadata.
+// Those are rounded down to seconds, so no value enters a later range of time.
+std::vector<TimedSample> read_shadow_documents(const storage::MessageView& message) {
+  using namespace std::string_view_literals;
+  StateLeaves leaves = leaves_of_object(message.payload);
+  sort_by_path(leaves);
+  const auto find = [&](BytesView parent, BytesView rest) {
+    const Bytes path = Bytes{parent}.append(rest);
+    const auto leaf = std::ranges::lower_bound(leaves, path, {}, &StateLeaf::path);
+    return leaf != leaves.end() && leaf->path == path ? BytesView{leaf->value} : BytesView{};
+  };
+  std::map<WallMillis, StateLeaves> values;
+  std::set<WallMillis> written;
+  for (const StateLeaf& leaf : leaves) {
+    BytesView name = leaf.path;
+    if (!take_prefix(name, "current\0state\0"sv)) continue;
+    const Bytes time_name = Bytes{name}.append("timestamp\0"sv);
+    const BytesView time = find("current\0metadata\0"sv, time_name);
+    const auto seconds = parse_number<WallMillis>(time);
+    if (!seconds) continue;
+    const WallMillis at = std::min(*seconds * 1000, message.stamp.received_at);
+    values[at].push_back(leaf);
+    if (leaf.value != find("previous\0state\0"sv, name) ||
+        time != find("previous\0metadata\0"sv, time_name))
+      written.insert(at);
+  }
+  std::vector<TimedSample> samples;
+  samples.reserve(written.size());
+  for (const WallMillis at : written) samples.push_back({at, std::move(values[at])});
+  return samples;
 }
 
 }  // namespace
@@ -162,6 +175,7 @@ std::vector<TimedSample> SampleReader::read(const storage::StreamRow& row) const
   if (is_dead(note) || note == StreamNote::redriven || !row.message ||
       !storage::decode_message(*row.message, message))
     return {};
+  if (mode_ == Mode::history && quotes_state(message.topic)) return read_shadow_documents(message);
   const Writer* const writer = writer_of(row, message.topic);
   std::vector<TimedSample> samples;
   if (writer != nullptr && keeps_fields(writer->rule)) {
@@ -195,6 +209,15 @@ std::vector<TimedSample> SampleReader::read(const storage::StreamRow& row) const
   }
   std::ranges::stable_sort(samples, {}, &TimedSample::at);
   return samples;
+}
+
+bool quotes_state(BytesView topic) {
+  if (topic.starts_with("$state/"))
+    return topic.ends_with("/accepted") || topic.ends_with("/delta");
+  // A shadow's update/accepted repeats only its request.
+  return topic.starts_with("$aws/things/") && topic.find("/shadow/") != BytesView::npos &&
+         (topic.ends_with("/get/accepted") || topic.ends_with("/delta") ||
+          topic.ends_with("/documents"));
 }
 
 bool feeds_state(const RuleSet& rules, BytesView stream) {

@@ -8,16 +8,10 @@
 // No IO. It never changes once it is made, so any thread may use it. Bounded as report.hpp says.
 #pragma once
 
-#include <array>
-
 #include "broker/fleet/device/state_section.hpp"
 #include "broker/rules/record_zones.hpp"
 
 namespace naru::broker {
-
-// The fields that date a record if no rule does, in the order of preference.
-inline constexpr std::array<BytesView, 4> usual_time_names{"measured_at", "timestamp",
-                                                           "timestamp_iso", "ts"};
 
 struct TimedSample {
   WallMillis at = 0;            // Never after the time of receipt.
@@ -58,6 +52,9 @@ class SampleReader {
   RecordZones zones_;
   Mode mode_;
 };
+
+// Returns true if the broker's messages on this topic repeat values of any age from a state.
+bool quotes_state(BytesView topic);
 
 // Returns true if a rule writes messages to the stream that can also reach a rule with `to $state`.
 bool feeds_state(const RuleSet& rules, BytesView stream);
