@@ -46,8 +46,8 @@ struct LastWord {
 std::optional<std::uint8_t> rank_under(BytesView parent) {
   if (parent.starts_with(own_position_name)) return named_rank;
   const Bytes lower = ascii_lower(parent);
-  for (const BytesView other :
-       {"destination", "active_route", "target", "waypoint", "originlocation", "accel"}) {
+  for (const BytesView other : {"destination", "desired", "active_route", "target", "waypoint",
+                                "originlocation", "accel"}) {
     if (lower.find(other) != Bytes::npos) return std::nullopt;
   }
   const LastWord name{parent};
