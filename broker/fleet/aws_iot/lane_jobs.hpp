@@ -36,7 +36,7 @@ class LaneJobs {
   // Adds the event of a job that has just ended. REQUIRES: no record of the unit has a message
   // for the journal.
   void add_event(LaneState& lane, const CommandRow& row, UnitDraft& unit);
-  // Publishes both again if the device has a pending job, but announces no job in progress.
+  // Publishes both again if a job is pending or was withdrawn, but announces no job in progress.
   void repeat_notices(LaneState& lane, BytesView device);
   bool is_job(const CommandRow& row) const;
 

@@ -1,6 +1,7 @@
 // broker/fleet/aws_iot/lane_shadows.cpp
 #include "broker/fleet/aws_iot/lane_shadows.hpp"
 
+#include "broker/fleet/device/usual_time.hpp"
 #include "broker/fleet/lane/device_replies.hpp"
 #include "broker/fleet/lane/state_merge.hpp"
 #include "broker/rules/measurement_times.hpp"
@@ -51,13 +52,39 @@ DeviceState written_after(const DeviceState& shadow, WallMillis time) {
 }
 
 // The documents state only whole seconds, which are too coarse for the erasure of a range.
-MeasurementTimes times_of_values(const DeviceState& previous, const DeviceState& current) {
+Bytes times_of_values(const LaneContext& context,
+                      std::initializer_list<const StateLeaves*> quoted) {
+  if (!context.settings.cluster.supports(Feature::measurement_times)) return {};
   MeasurementTimes times;
-  for (const StateSection* section :
-       {&previous.reported, &previous.desired, &current.reported, &current.desired}) {
-    for (const StateLeaf& leaf : section->leaves()) times.add(leaf.at);
+  for (const StateLeaves* leaves : quoted) {
+    for (const StateLeaf& leaf : *leaves) times.add(leaf.at);
   }
-  return times;
+  return times.as_property();
+}
+
+void add_shadow_delta(const LaneContext& context, DeviceReplies& replies, ShadowName shadow,
+                      const DeviceState& state, const AwsMessage& request) {
+  Bytes delta = shadow_delta_json(state, request, context.wall);
+  if (delta.empty()) return;
+  auto reply = DeviceReplies::Reply::instruction(
+      shadow_topic(shadow.thing, shadow.name) + "/update/delta", std::move(delta));
+  if (replies.has_rule(reply.topic)) {  // Only a record needs the times.
+    const StateLeaves quoted = state.desired.missing_from(state.reported);
+    reply.properties = times_of_values(context, {&quoted});
+  }
+  replies.add(shadow.thing, std::move(reply));
+}
+
+// The SDKs queue updates while they are offline, and do not mark them. No rule names the field of
+// an update's time, so a usual field dates no value. It only disproves that the update is live.
+Evidence evidence_of_update(const Evidence& of_request, const StateUpdate& patch,
+                            const AwsMessage& message, WallMillis now) {
+  const LocalTime local{nullptr, static_cast<std::int64_t>(now)};
+  WallMillis stated = guess_time(patch.reported, local);
+  if (stated == 0)
+    stated =
+        guess_time({{Bytes{"timestamp"} + '\0', Bytes{message.member("timestamp").raw}}}, local);
+  return stated != 0 && stated + clock_tolerance < now ? Evidence{} : of_request;
 }
 
 // An index that cannot be decoded is rebuilt from the shadows. The start has logged the error.
@@ -176,7 +203,12 @@ ShadowVerdict LaneShadows::serve(const AwsRequest& request, BytesView body,
   if (draft.is_unreadable) return {500, unreadable_state};
   if (draft.state.version == 0) return no_shadow(shadow);
   Bytes document = shadow_json(draft.state, message, context_.wall);
-  replies_.add(shadow.thing, {shadow_topic(shadow.thing, shadow.name) + "/get/accepted", document});
+  DeviceReplies::Reply reply{shadow_topic(shadow.thing, shadow.name) + "/get/accepted", document};
+  if (replies_.has_rule(reply.topic)) {
+    reply.properties =
+        times_of_values(context_, {&draft.state.reported.leaves(), &draft.state.desired.leaves()});
+  }
+  replies_.add(shadow.thing, std::move(reply));
   return {shadow_ok, std::move(document)};
 }
 
@@ -194,7 +226,7 @@ ShadowVerdict LaneShadows::update(ShadowName shadow, const AwsMessage& message,
   StateUpdate patch;
   if (auto error = read_shadow_update(message, patch))
     return {error->code, std::move(error->message)};
-  patch.evidence = evidence;
+  patch.evidence = evidence_of_update(evidence, patch, message, context_.wall);
   const WallMillis now = context_.wall;
   LaneDeviceStates::Draft draft = open(shadow);
   if (draft.is_unreadable) return {500, unreadable_state};
@@ -276,11 +308,9 @@ void LaneShadows::repeat_deltas(BytesView thing) {
   std::vector<Bytes> shadows = load_index(thing).names();
   shadows.emplace_back();
   for (const Bytes& name : shadows) {
-    Bytes topic = shadow_topic(thing, name) + "/update/delta";
-    if (!replies_.is_wanted(topic)) continue;
-    Bytes delta = shadow_delta_json(open({thing, name}).state, AwsMessage{{}}, context_.wall);
-    if (!delta.empty())
-      replies_.add(thing, DeviceReplies::Reply::instruction(std::move(topic), std::move(delta)));
+    if (replies_.is_wanted(shadow_topic(thing, name) + "/update/delta"))
+      add_shadow_delta(context_, replies_, {thing, name}, open({thing, name}).state,
+                       AwsMessage{{}});
   }
 }
 
@@ -289,15 +319,13 @@ void LaneShadows::announce(ShadowName shadow, const DeviceState* previous,
                            UnitDraft& unit) {
   if (!has_state_topics(shadow.thing)) return;
   const Bytes topic = shadow_topic(shadow.thing, shadow.name) + "/update/";
-  Bytes delta = with_delta ? shadow_delta_json(current, request, context_.wall) : Bytes{};
-  if (!delta.empty())
-    replies_.add(shadow.thing,
-                 DeviceReplies::Reply::instruction(topic + "delta", std::move(delta)));
+  if (with_delta) add_shadow_delta(context_, replies_, shadow, current, request);
   if (previous == nullptr || !replies_.is_wanted(topic + "documents")) return;
   DeviceReplies::Reply documents{topic + "documents",
                                  shadow_documents_json(*previous, current, request, context_.wall)};
-  if (context_.settings.cluster.supports(Feature::measurement_times))
-    documents.properties = times_of_values(*previous, current).as_property();
+  documents.properties =
+      times_of_values(context_, {&previous->reported.leaves(), &previous->desired.leaves(),
+                                 &current.reported.leaves(), &current.desired.leaves()});
   replies_.add_change(shadow.thing, std::move(documents), unit);
 }
 

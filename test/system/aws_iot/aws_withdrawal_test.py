@@ -1,6 +1,7 @@
 """What was withdrawn, erased or is not proved reaches no thing, on any path."""
 
 import json
+import time
 
 import pytest
 
@@ -162,3 +163,27 @@ def test_the_outcome_of_a_withdrawn_job_is_recorded(broker, join, version, code)
     result = wait_until(lambda: broker.get(path)["result"])
     assert (result["state"], result["result"]) == ("succeeded", {"v": "2"})
     assert broker.get(path)["state"] == "cancelled" and let_quiet(backend) == []
+
+
+def test_a_resumed_session_learns_that_its_only_job_was_cancelled(broker, join):
+    car = join(broker, **keep(V5))
+    name = car.client_id
+    send_command(broker, name, "j")
+    ask(car, "start-next")
+    car.subscribe(f"$aws/things/{name}/jobs/notify-next", 1)
+    car.close()
+    wait_until(lambda: broker.is_disconnected(name))
+    assert broker.api("DELETE", f"/v1/devices/{name}/commands/j")[0] == 200
+    assert list(json.loads(join(broker, V5, name, **keep(V5)).take().payload)) == ["timestamp"]
+
+
+@pytest.mark.parametrize("is_inside", [True, False])
+@pytest.mark.parametrize("age_s, passes", [(3600, False), (-60, True)])
+def test_an_update_that_states_an_old_time_satisfies_no_guard(broker, join, is_inside, age_s,
+                                                              passes):
+    car, values = join(broker), {"speed": 0}
+    update = {"state": {"reported": values}}
+    (values if is_inside else update)["timestamp"] = int(time.time()) - age_s
+    assert request(car, f"$aws/things/{car.client_id}/shadow/update", update)[0] == "accepted"
+    send_command(broker, car.client_id, "j", guard=STANDING)
+    assert ("execution" in ask(car, "$next/get")) == passes
