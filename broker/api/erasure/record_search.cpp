@@ -40,6 +40,7 @@ struct StreamSearch {
         return;
       offsets[owner_of_record(row.key, message)].push_back(offset);
       const bool is_report = row.key == scope.device && !message.topic.starts_with("$events/") &&
+                             !quotes_state(message.topic) &&
                              !is_dead(static_cast<StreamNote>(row.note));
       if (is_report) late_arrivals.insert(message.stamp.received_at);
       ++added;
