@@ -54,6 +54,9 @@ void add_unsearched_places(const storage::ErasureScope& scope, bool has_https_pu
     add("other_keys",
         "a publish over HTTPS names no device if an earlier release took it, or if its "
         "certificate does not decide the client id");
+  add("topic_keys",
+      "a rule without key stores a publish of the API under its topic; erase that topic as a "
+      "device");
   if (!scope.is_whole())
     add("session", "the device keeps its queue, its will and its delayed publishes");
   add("queues", "other clients keep their queued messages until those are delivered");

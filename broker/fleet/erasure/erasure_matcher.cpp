@@ -100,7 +100,8 @@ bool ErasureMatcher::is_audit_of_device(const storage::MessageView& audit) const
   for (std::size_t place = 0; rules_.rules && place < rules_.rules->size(); ++place) {
     const Bytes key = key_by_rule(place, published);
     if (key == scope_.device) return true;
-    is_of_other = is_of_other || !key.empty();
+    // The topic stands in for the client id that the API lacks, and names no other device.
+    is_of_other = is_of_other || (!key.empty() && key != published.topic);
   }
   return !is_of_other && has_topic_level(published.topic, scope_.device);
 }
@@ -152,7 +153,9 @@ ErasureMatch ErasureMatcher::match_times(BytesView stream, const storage::Stream
   if (is_dated_by_rule && knows_zone && !(is_as_sent && samples.empty())) return ErasureMatch::none;
   storage::MessageView plain;
   if (!storage::decode_message(*record.message, plain)) return ErasureMatch::doubtful;
-  return match_report_times(scope_, plain.payload, {zone.get(), arrival});
+  const ErasureMatch match = match_report_times(scope_, plain.payload, {zone.get(), arrival});
+  if (match != ErasureMatch::none) return match;
+  return quotes_state(message.topic) && carried.empty() ? ErasureMatch::doubtful : match;
 }
 
 ErasureMatch ErasureMatcher::match_record(BytesView stream, const storage::StreamRow& row,
