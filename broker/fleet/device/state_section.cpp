@@ -46,7 +46,9 @@ struct Flattener {
   // NOLINTNEXTLINE(misc-no-recursion): bounded by state_depth_max.
   void add(const JsonSpan& value, const Bytes& path, std::size_t depth) {
     bytes += path.size() + (value.kind == Kind::object ? 0 : value.raw.size());
-    if (bytes > state_bytes_max) error = Error{Errc::no_space, "the update exceeds 32 KiB"};
+    if (bytes > state_bytes_max)
+      error = Error{Errc::no_space,
+                    "the update exceeds 32 KiB, counting each value with its full path"};
     if (value.kind != Kind::object) {
       check_inside_array(value, depth);
       leaves.push_back({path, value.kind == Kind::null ? Bytes{} : Bytes{value.raw}, 0});
@@ -219,6 +221,15 @@ bool StateSection::merge_wide(const StateLeaves& patch, WallMillis at, Order ord
 bool StateSection::merge(const StateLeaves& patch, WallMillis at, Order order,
                          const Evidence& evidence) {
   constexpr std::size_t narrow_leaves_max = 256;
+  const auto is_removal = [](const StateLeaf& each) { return each.value.empty(); };
+  if (order == Order::loses_ties && std::ranges::any_of(patch, is_removal) &&
+      !std::ranges::all_of(patch, is_removal)) {
+    // The values come first, or they would lose the tie with a removal of their own patch.
+    StateLeaves values, removed;
+    for (const StateLeaf& each : patch) (is_removal(each) ? removed : values).push_back(each);
+    const bool has_merged = merge(values, at, order, evidence);
+    return merge(removed, at, order, evidence) || has_merged;
+  }
   if (patch.size() > narrow_leaves_max) return merge_wide(patch, at, order, evidence);
   bool is_changed = false;
   for (const StateLeaf& change : patch)
