@@ -74,7 +74,8 @@ class Car:
     def run_jobs(self) -> None:
         request = iotjobs.StartNextPendingJobExecutionRequest(thing_name=self.name)
         while job := self.jobs.start_next_pending_job_execution(request).result().execution:
-            version = job.job_document.get("version")
+            # A started job comes without its document while its guard fails.
+            version = (job.job_document or {}).get("version")
             if version:
                 self.report({"firmware": version})
             status = "SUCCEEDED" if version else "REJECTED"
