@@ -7,6 +7,7 @@
 
 #include "broker/auth/text_file.hpp"
 #include "broker/config/config_file.hpp"
+#include "broker/config/definition_doubts.hpp"
 #include "broker/config/rule_schema.hpp"
 #include "broker/rules/zone/zone.hpp"
 #include "broker/text/digest.hpp"
@@ -30,6 +31,9 @@ void add_rule_schemas(ConfigOutcome& outcome) {
     if (rule.proto_file.empty()) continue;
     if (Result<RuleSchema> schema = read_rule_schema(rule)) {
       rule.schema = std::move(*schema);
+      for (const std::string& doubt : doubts_about_schema(rule))
+        outcome.problems.push_back(
+            notice_at(rule.places, "to", "rule " + rule.name + ": " + doubt));
     } else {
       const SourceLine& place = rule.places.by_key["proto_file"];
       outcome.problems.push_back({Problem::Kind::error, place.file, place.line,

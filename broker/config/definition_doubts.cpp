@@ -5,6 +5,7 @@
 
 #include "broker/config/config_line.hpp"
 #include "broker/rules/expression_parser.hpp"
+#include "broker/rules/payload/state_schema.hpp"
 #include "broker/rules/rule.hpp"
 #include "broker/text/parse_number.hpp"
 #include "broker/text/take_until.hpp"
@@ -117,8 +118,25 @@ void check_state(const char* key, bool has_state, Doubts& doubts) {
 
 }  // namespace
 
-Doubts doubts_about(const RuleConfig& rule) {
+// `select` can rename the members, so any `transient` counts as the author's decision.
+Doubts doubts_about_schema(const RuleConfig& rule) {
+  if (rule.to != state_stream || !rule.transient.empty()) return {};
   Doubts doubts;
+  const auto add = [&doubts](const std::string& subject, const std::vector<Bytes>& fields) {
+    std::string names;
+    for (const Bytes& name : fields) names.append(names.empty() ? "" : ", ").append(name);
+    if (names.empty()) return;
+    doubts.push_back("to: " + subject + " (" + names +
+                     ") do not clear each other in the state; if only the latest is true, list "
+                     "their fields in 'transient'");
+  };
+  add("the messages of a top-level oneof", merging_oneof_members(rule.schema.compiled.get()));
+  add("the reports of a map", merging_maps(rule.schema.compiled.get()));
+  return doubts;
+}
+
+Doubts doubts_about(const RuleConfig& rule) {
+  Doubts doubts = doubts_about_schema(rule);
   for (const std::string& filter : rule.from) check_filter(filter, doubts);
   ConditionCheck{"where", rule.where, doubts}.run();
   ConditionCheck{"each_where", rule.each_where, doubts}.run();

@@ -25,11 +25,22 @@ bool has_state_source(ShardCore& core) {
          });
 }
 
-Warnings rule_warnings(const Bytes& name, BytesView json) {
+Question<RuleSchema> schema_question(const Bytes& rule_name) {
+  return [rule_name](ShardCore& core) {
+    RuleSchema schema;
+    for (const Rule& rule : core.publisher().rules().rules()) {
+      if (rule.name == rule_name) schema.compiled = rule.input.schema;
+    }
+    return schema;
+  };
+}
+
+Warnings rule_warnings(const Bytes& name, BytesView json, const RuleSchema& schema) {
   Json options = parse_json(json).value_or(Json{});
   for (const char* const key : {"payload", "proto", "proto_descriptor_set", "proto_message"})
     options.erase(key);  // Compiling a schema would hold up this thread.
-  const auto rule = parse_rule_definition(name, dump(options));
+  auto rule = parse_rule_definition(name, dump(options));
+  if (rule) rule->schema = schema;
   return rule ? doubts_about(*rule) : Warnings{};
 }
 
@@ -87,7 +98,11 @@ Watcher read_watcher(BytesView kind, const Bytes& name, BytesView json, bool has
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine keeps its arguments.
 awaitable<Warnings> warn_of_definition(Control* control, Bytes kind, Bytes name, Bytes json) {
   if (json.empty()) co_return Warnings{};
-  if (kind == storage::rule_kind) co_return rule_warnings(name, json);
+  if (kind == storage::rule_kind) {
+    auto finding = ask<RuleSchema>(control, 0, schema_question(name));
+    const RuleSchema schema = co_await std::move(finding);
+    co_return rule_warnings(name, json, schema);
+  }
   if (kind == storage::acl_kind) co_return acl_warnings(*control, name, json);
   if (kind == storage::zone_kind) co_return zone_warnings(*control, name);
   if (kind != storage::alert_kind && kind != storage::trip_kind) co_return Warnings{};

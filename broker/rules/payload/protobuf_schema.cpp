@@ -114,6 +114,8 @@ class LoadedSchema final : public ProtobufSchema {
                                     root_->full_name() + ": " + decoded.error().text};
   }
 
+  const Descriptor& root() const { return *root_; }
+
  private:
   // Adds the types of its fields to `pending`, unless they have been seen.
   Result<void> add_type(const Descriptor& descriptor, Descriptors& pending) {
@@ -152,9 +154,16 @@ class StateProtobufSchema final : public ProtobufSchema {
     return loaded_->decode_for(ProtoTarget::state, payload, json_bytes_max);
   }
 
+  const LoadedSchema* loaded() const { return loaded_.get(); }
+
  private:
   std::shared_ptr<const LoadedSchema> loaded_;
 };
+
+const LoadedSchema* loaded_schema_of(const ProtobufSchema* schema) {
+  const auto* const state = dynamic_cast<const StateProtobufSchema*>(schema);
+  return state != nullptr ? state->loaded() : dynamic_cast<const LoadedSchema*>(schema);
+}
 
 }  // namespace
 
@@ -163,6 +172,40 @@ std::shared_ptr<const ProtobufSchema> schema_for_state(
   auto loaded = std::dynamic_pointer_cast<const LoadedSchema>(schema);
   if (!loaded) return schema;
   return std::make_shared<StateProtobufSchema>(std::move(loaded));
+}
+
+std::vector<Bytes> merging_oneof_members(const ProtobufSchema* schema) {
+  const LoadedSchema* const loaded = loaded_schema_of(schema);
+  std::vector<Bytes> names;
+  for (int i = 0; loaded != nullptr && i < loaded->root().real_oneof_decl_count(); ++i) {
+    const google::protobuf::OneofDescriptor& oneof = *loaded->root().oneof_decl(i);
+    const std::size_t before = names.size();
+    for (int member = 0; member < oneof.field_count(); ++member) {
+      if (oneof.field(member)->message_type() != nullptr)
+        names.emplace_back(oneof.field(member)->name());
+    }
+    if (names.size() == before + 1) names.pop_back();
+  }
+  return names;
+}
+
+std::vector<Bytes> merging_maps(const ProtobufSchema* schema) {
+  const LoadedSchema* const loaded = loaded_schema_of(schema);
+  if (loaded == nullptr) return {};
+  std::vector<Bytes> names;
+  std::set<const Descriptor*> seen{&loaded->root()};
+  for (std::vector<const Descriptor*> pending{&loaded->root()}; !pending.empty();) {
+    const Descriptor& type = *pending.back();
+    pending.pop_back();
+    if (BytesView{type.full_name()}.starts_with("google.protobuf.")) continue;
+    for (int i = 0; i < type.field_count(); ++i) {
+      const auto& field = *type.field(i);
+      if (field.is_map()) names.emplace_back(field.name());
+      const Descriptor* const inner = field.is_repeated() ? nullptr : field.message_type();
+      if (inner != nullptr && seen.insert(inner).second) pending.push_back(inner);
+    }
+  }
+  return names;
 }
 
 Result<std::shared_ptr<const ProtobufSchema>> load_protobuf_schema(BytesView content,
