@@ -90,3 +90,38 @@ def test_a_signal_without_a_reading_satisfies_no_guard(play, join, name, conditi
     join(broker).publish(topic, payload, 1)
     expect_guard(broker, car, condition, "rejected")
     assert broker.get(f"/v1/devices/{car.id}")["position"]["lat"] == car.lat
+
+
+@pytest.mark.parametrize(
+    ("name", "fix", "no_fix"),
+    [
+        ("flespi", 'valid":true', 'valid":false'),
+        ("flespi", 'valid":true', 'satellites":0'),
+        ("owntracks", '"acc":8', '"acc":1500'),
+        ("teltonika", '"sat":11', '"sat":0'),
+    ],
+)
+def test_coordinates_without_a_fix_reach_no_map_or_column(start_broker, join, name, fix, no_fix):
+    broker = start_broker("", sections(name).replace("rotate_after 10s", "rotate_after 1s"))
+    topic, payload = messages(name)[0]
+    join(broker).publish(topic, payload.replace(fix, no_fix), 1)
+    assert broker.get("/v1/positions")["positions"] == []
+    assert broker.get(f"/v1/devices/{CARS[name].id}/track")["geometry"]["coordinates"] == []
+    lake = wait_until(lambda: read_lake(broker, 1), 30, "the row")
+    assert lake.sql("select lat, lon from lake").fetchall() == [(None, None)]
+
+
+def test_the_valet_geofence_of_ovms_is_no_position(play, join):
+    broker, car = play("ovms"), CARS["ovms"]
+    for name, degrees in ("latitude", "51.6"), ("longitude", "-0.2"):
+        join(broker).publish(f"ovms/fleet/{car.id}/metric/v/p/valet/{name}", degrees, 1)
+    assert broker.get(f"/v1/devices/{car.id}")["position"]["lat"] == car.lat
+    track = broker.get(f"/v1/devices/{car.id}/track")
+    assert track["geometry"]["coordinates"][-1] == [car.lon, car.lat]
+
+
+def test_a_tesla_can_send_its_speed_as_a_string(play, join):
+    broker = play("tesla")
+    topic, payload = messages("tesla")[-1]
+    join(broker).publish(topic, payload.replace('"doubleValue":35.5', '"stringValue":"60"'), 1)
+    assert broker.get(f"/v1/devices/{CARS['tesla'].id}/state")["reported"]["VehicleSpeed"] == 60
