@@ -42,7 +42,7 @@ bool decode_device_row(DeviceRowKind kind, BytesView value, const Visitor& visit
     case DeviceRowKind::sender: return as("sender", CommandSender{});
     case DeviceRowKind::measurement_times: return as("measurement_times", MeasurementRow{});
     case DeviceRowKind::timed_guard: return as("timed_guard", TimedGuard{});
-    case DeviceRowKind::fix_doubt: return as("fix_doubt", FixDoubt{});
+    case DeviceRowKind::fix_doubt: return as("fix_doubt", FixDoubtRow{});
     case DeviceRowKind::alert_state: return as("alerts", AlertState{});
     case DeviceRowKind::trip_state: return as("trips", TripState{});
     case DeviceRowKind::timeline: return as("timeline", TimelineRow{});

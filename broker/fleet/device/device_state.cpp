@@ -90,7 +90,7 @@ bool DeviceState::is_ordinary_move(const StateLeaves& patch, WallMillis at,
                   is_timed ? std::optional{at - old->at} : std::nullopt))
       return false;
   }
-  return move.is_complete() && !(move.has_coordinates() && fixes.doubt);
+  return move.is_complete() && !(move.has_coordinates() && (fixes.doubt || fixes.late_half));
 }
 
 bool DeviceState::merge(const StateUpdate& update, WallMillis at, StateSection::Order order) {
@@ -107,7 +107,9 @@ bool DeviceState::merge(const StateUpdate& update, WallMillis at, StateSection::
     for (const StateLeaf& leaf : update.reported) {
       if (is_missing_coordinate(leaf)) reported.distrust(leaf.path, at);
     }
-    fixes.note(before, find_position(reported.leaves()), update.reported, at, timing);
+    const std::optional<GeoPosition> after = find_position(reported.leaves());
+    fixes.note(before, after, update.reported, at, timing);
+    fixes.note_late(reported, after, update.reported, at, timing);
   }
   for (const Bytes& path : update.empty_objects)
     is_reported = reported.note_object(path, at) || is_reported;

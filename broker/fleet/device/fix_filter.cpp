@@ -30,16 +30,20 @@ struct ReportedCoordinates {
   bool has_latitude = false, has_longitude = false;
 };
 
-// The state keeps newer coordinates that are no fix, so a late patch can have the newest fix.
-void take_late_fix(GeoPosition& last, StateLeaves patch, WallMillis at, FixFilter::Timing timing) {
-  if (at <= last.at || calls_position_invalid(patch)) return;
-  std::ranges::stable_sort(patch, {}, &StateLeaf::path);
-  std::optional<GeoPosition> fix = find_position(patch);
-  if (!fix || fix->rank != last.rank) return;
-  fix->at = at;
-  if (timing != FixFilter::Timing::device_clock ||
-      can_drive(last.point(), fix->point(), at - last.at))
-    last = std::move(*fix);
+// Returns the coordinates of a patch, dated.
+StateLeaves dated_coordinates(const StateLeaves& patch, WallMillis at) {
+  StateLeaves coordinates;
+  for (const StateLeaf& leaf : patch) {
+    ReportedCoordinates sent;
+    sent.add(position_field(leaf.path), leaf.value);
+    if (sent.has_latitude || sent.has_longitude) coordinates.push_back({leaf.path, leaf.value, at});
+  }
+  return coordinates;
+}
+
+bool is_other_half(const StateLeaf& first, const StateLeaf& second) {
+  return first.path != second.path &&
+         std::max(first.at, second.at) <= std::min(first.at, second.at) + signal_spread_ms;
 }
 
 }  // namespace
@@ -52,12 +56,18 @@ bool can_fly(GeoPoint from, GeoPoint to, std::uint64_t millis) {
   return metres_between(from, to) <= reach_m(flying_m_per_s, millis);
 }
 
+Bytes FixDoubtRow::encode() const {
+  return doubt || late_half ? storage::encode_row(*this) : Bytes{};
+}
+
 FixFilter FixFilter::decode(const Bytes* last_fix_row, const Bytes* doubt_row) {
   FixFilter filter;
   if (GeoPosition fix; last_fix_row != nullptr && storage::decode_row(*last_fix_row, fix))
     filter.last = std::move(fix);
-  if (FixDoubt doubt; doubt_row != nullptr && storage::decode_row(*doubt_row, doubt))
-    filter.doubt = doubt;
+  if (FixDoubtRow row; doubt_row != nullptr && storage::decode_row(*doubt_row, row)) {
+    filter.doubt = row.doubt;
+    filter.late_half = std::move(row.late_half);
+  }
   return filter;
 }
 
@@ -67,11 +77,7 @@ void FixFilter::note(const std::optional<GeoPosition>& before,
   using enum FixDoubt::Kind;
   const ReportedCoordinates sent{patch};
   const bool is_new = after && after->at == at && (sent.has_latitude || sent.has_longitude);
-  if (!is_new && after == before) {
-    if (sent.has_latitude && last && newest(after, any_later_time) == last)
-      take_late_fix(*last, patch, at, timing);
-    return;
-  }
+  if (!is_new && after == before) return;
 
   std::optional<FixDoubt> earlier = std::exchange(doubt, std::nullopt);
   if (earlier && (!before || before->at != earlier->at)) earlier.reset();
@@ -95,6 +101,29 @@ void FixFilter::note(const std::optional<GeoPosition>& before,
                               can_fly(before->point(), after->point(), at - before->at);
     if (!is_confirmed) doubt = {unreachable, at};
   }
+}
+
+void FixFilter::note_late(const StateSection& reported, const std::optional<GeoPosition>& after,
+                          const StateLeaves& patch, WallMillis at, Timing timing) {
+  if (newest(after, any_later_time) != last) return late_half.reset();
+  if ((last && at <= last->at) || calls_position_invalid(patch)) return;
+  StateLeaves coordinates = dated_coordinates(patch, at);
+  if (reported.replaced_by(coordinates).newest_at <= at) return;
+  // A position that an operator or an erasure has removed stays gone.
+  if (!last && reported.find(coordinates.front().path) == nullptr) return;
+  if (const ReportedCoordinates sent{patch}; sent.has_latitude != sent.has_longitude) {
+    if (can_end_fix(coordinates)) return;
+    const std::optional<StateLeaf> half = std::exchange(late_half, coordinates.front());
+    if (!half || !is_other_half(*half, coordinates.front())) return;
+    coordinates.push_back(*half);
+    late_half.reset();
+  }
+  std::ranges::stable_sort(coordinates, {}, &StateLeaf::path);
+  std::optional<GeoPosition> fix = find_position(coordinates);
+  if (!fix || (last && fix->rank != last->rank)) return;
+  if (!last || timing != Timing::device_clock ||
+      can_drive(last->point(), fix->point(), fix->at - last->at))
+    last = std::move(fix);
 }
 
 bool FixFilter::awaits_pair(WallMillis now) const {

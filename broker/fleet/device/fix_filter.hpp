@@ -10,7 +10,7 @@
 // Distances are judged only between times of the device's clock. Times of arrival say nothing about
 // a backlog.
 //
-// No IO. Values. `last` and `doubt` are each stored in a row beside the state.
+// No IO. Values. `last` and the FixDoubtRow are each stored in a row beside the state.
 #pragma once
 
 #include "broker/fleet/device/geo_position.hpp"
@@ -35,6 +35,19 @@ struct FixDoubt {
   }
 };
 
+// The members of FixFilter with these names. Its fields are a stored format.
+struct FixDoubtRow {
+  std::optional<FixDoubt> doubt;
+  std::optional<StateLeaf> late_half;
+
+  // Returns an empty string if there is nothing to store.
+  Bytes encode() const;
+  template <class Archive>
+  void fields(Archive& a) {
+    a(doubt, late_half);
+  }
+};
+
 struct FixFilter {
   // How the time of a patch is known.
   enum class Timing : std::uint8_t { request, arrival, device_clock };
@@ -42,6 +55,7 @@ struct FixFilter {
 
   std::optional<GeoPosition> last;  // A fix from before the present coordinates.
   std::optional<FixDoubt> doubt;
+  std::optional<StateLeaf> late_half{};  // A late coordinate that waits for the other one.
 
   // Either row may be null.
   static FixFilter decode(const Bytes* last_fix_row, const Bytes* doubt_row);
@@ -49,6 +63,10 @@ struct FixFilter {
   // Call for a patch that can change the coordinates, with their values before and after it.
   void note(const std::optional<GeoPosition>& before, const std::optional<GeoPosition>& after,
             const StateLeaves& patch, WallMillis at, Timing timing);
+  // Call after note(), with the merged state. That keeps newer coordinates even if they are no fix,
+  // so a late patch can have the newest fix.
+  void note_late(const StateSection& reported, const std::optional<GeoPosition>& after,
+                 const StateLeaves& patch, WallMillis at, Timing timing);
 
   // Returns the newest fix, however old: the coordinates, or else `last`.
   std::optional<GeoPosition> newest(std::optional<GeoPosition> coordinates, WallMillis now) const;

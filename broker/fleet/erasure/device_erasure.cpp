@@ -129,6 +129,9 @@ void DeviceErasure::erase_range(LaneState& lane, LaneParts& parts, LaneFleet& fl
     if (GeoPosition fix; kind == DeviceRowKind::last_fix) {
       if (storage::decode_row(row, fix) && times.contains(fix.at))
         parts.rows.put(lane, {kind, id}, {}, unit);
+    } else if (kind == DeviceRowKind::fix_doubt) {  // Drops a late coordinate that waits.
+      parts.rows.put(lane, {kind, id},
+                     FixDoubtRow{FixFilter::decode(nullptr, &row).doubt, {}}.encode(), unit);
     } else if (kind == DeviceRowKind::tags) {
       const DeviceTags tags = decode_tags(&row);
       for (const DeviceTag& tag : tags.tags) report_.name(ErasureItem::left_tags, tag.key);

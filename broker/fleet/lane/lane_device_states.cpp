@@ -113,7 +113,7 @@ void LaneDeviceStates::write_fixes(const Draft& draft, UnitDraft& unit) {
   const ClusterView& cluster = context_.settings.cluster;
   if (cluster.supports(Feature::fix_doubts)) {
     put_if_changed(draft, DeviceRowKind::fix_doubt,
-                   fixes.doubt ? storage::encode_row(*fixes.doubt) : Bytes{}, unit);
+                   FixDoubtRow{fixes.doubt, fixes.late_half}.encode(), unit);
   }
   if (fixes.last && cluster.supports(Feature::last_fix) &&
       (fixes.doubt || draft.state.position(context_.wall) == fixes.last))

@@ -103,7 +103,10 @@ void describe_row(const broker::DeviceTags& row, Json& out) {
   for (const broker::DeviceTag& each : row.tags) tags[each.key] = text_or_base64(each.value);
 }
 
-void describe_row(const broker::FixDoubt& row, Json& out) { out["at"] = time_text(row.at); }
+void describe_row(const broker::FixDoubtRow& row, Json& out) {
+  if (row.doubt) out["at"] = time_text(row.doubt->at);
+  if (row.late_half) out["late_coordinate"] = text_or_base64(row.late_half->value);
+}
 
 void describe_row(const broker::TimelineRow& row, Json& out) {
   out["usual_ms"] = row.usual_ms;
