@@ -23,6 +23,12 @@ to $state
 key ${{topic[1]}}
 time ts
 
+rule computed
+from computed/+
+select mps * 3.6 as speed
+to $state
+key ${{topic[1]}}
+
 rule by-vin
 from gateway
 to $state
@@ -91,6 +97,13 @@ def test_a_sample_from_before_the_unmerged_report_does_not_help(broker, join):
     publish(late, "timed/CAR", '{"speed": 90')
     publish(late, "timed/CAR", {"speed": 0, "ts": now - 10})
     assert "speed is not known" in verdict(broker, late)
+
+
+@pytest.mark.parametrize("mps", [None, "fast", [1]])
+def test_a_value_that_cannot_be_computed_spoils_the_old_one(broker, car, mps):
+    publish(car, "computed/CAR", {"mps": mps})
+    assert "speed is not known" in verdict(broker, car)
+    assert verdict(broker, car, "gear = 'P'") == "sent"
 
 
 def test_ordinary_reports_spoil_nothing(broker, car):
@@ -260,3 +273,15 @@ def test_a_redrive_does_not_make_a_backlog_fresh(start_broker, join, select):
     assert full.api("POST", "/v1/streams/dead-letter/redrive")[0] == 200
     reason = "speed is not known" if select else "max_age_s is 600"  # `select` drops the time.
     assert reason in verdict(full, take_commands(join(full, V5, name)))
+
+
+def test_a_report_of_a_reset_clock_is_a_dead_letter_and_ends_no_silence(start_broker, join):
+    node = start_broker("", BROKER_SECTIONS + "\nalert quiet\nsilent 2s\n")
+    sensor = join(node)
+    publish(sensor, "timed/CAR", {"celsius": 20, "ts": time.time()})
+
+    def is_silent():
+        publish(sensor, "timed/CAR", {"celsius": 90, "ts": 600})
+        return node.get("/v1/open-alerts")["alerts"]
+    wait_until(is_silent, 30, "the alert")
+    assert "before 2010" in str(node.records("dead-letter"))
