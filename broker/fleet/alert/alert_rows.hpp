@@ -21,6 +21,7 @@ struct OpenAlert {
   WallMillis acknowledged_at = 0;  // 0 until it is acknowledged.
   Bytes acknowledged_by{};
   MeasurementTimes measured{};  // Of `values`.
+  std::uint64_t on_id = 0;      // CompiledDefinition::on_id.
 
   template <class Archive>
   void fields(Archive& a) {
@@ -32,10 +33,15 @@ struct OpenAlert {
 struct PendingCondition {
   std::uint64_t definition = 0;
   WallMillis since = 0;
-  bool is_unknown = false;      // Set while the condition is null, which completes nothing.
-  Bytes values{};               // At `since`.
-  MeasurementTimes measured{};  // Of `values`.
-  Bytes alert{};                // The name of its alert; empty for the stop of a trip.
+  bool is_unknown = false;         // Set while the condition is null, which completes nothing.
+  Bytes values{};                  // At `since`.
+  MeasurementTimes measured{};     // Of `values`.
+  Bytes alert{};                   // The name of its alert; empty for the stop of a trip.
+  std::uint64_t on_id = 0;         // CompiledDefinition::on_id.
+  WallMillis unknown_since = 0;    // When `is_unknown` was last set; 0 if not stored.
+  std::uint64_t suspended_ms = 0;  // How long it was null before it last became true again.
+
+  WallMillis deadline(std::uint64_t for_ms) const { return since + suspended_ms + for_ms; }
 
   template <class Archive>
   void fields(Archive& a) {
@@ -110,19 +116,21 @@ struct AlertState : AlertRow {
   template <class Archive>
   void fields(Archive& a) {
     AlertRow::fields(a);
-    for (OpenAlert& each : open) a(each.measured);
-    for (PendingCondition& each : pending) a(each.measured, each.alert);
+    for (OpenAlert& each : open) a(each.measured, each.on_id);
+    for (PendingCondition& each : pending)
+      a(each.measured, each.alert, each.on_id, each.unknown_since, each.suspended_ms);
     a(visits);
   }
 };
 
 struct OdometerReading {
   std::uint64_t mm = 0;
-  WallMillis at = 0;  // When it first had this value.
+  WallMillis at = 0;         // When it first had this value.
+  std::uint64_t source = 0;  // CompiledDefinition::odometer_id.
 
   template <class Archive>
   void fields(Archive& a) {
-    a(mm, at);
+    a(mm, at, source);
   }
 };
 
@@ -158,6 +166,7 @@ struct OpenTrip {
   WallMillis counted_from = 0;    // Its distance includes the way since this time.
   WallMillis recorded_until = 0;  // The end of the trip before it.
   std::vector<SpeedAfterGap> speeds{};
+  bool is_undated = false;  // Set by its first sample with SampleNote::is_undated.
 
   template <class Archive>
   void fields(Archive& a) {
@@ -188,10 +197,11 @@ struct Parking {
   // changes and at the end of each gap.
   WallMillis seen_at = 0;
   WallMillis recorded_until = 0;  // The end of the last trip.
+  WallMillis erased_until = 0;    // The end of the range whose erasure has taken `place`, or 0.
 
   template <class Archive>
   void fields(Archive& a) {
-    a(name, place, odometer, was_cut, tags, seen_at, recorded_until);
+    a(name, place, odometer, was_cut, tags, seen_at, recorded_until, erased_until);
   }
 };
 
@@ -205,7 +215,7 @@ struct TripState : TripRow {
     for (OpenTrip& each : open)
       a(each.measured, each.heard_at, each.odometer, each.odd_odometer, each.odometer_mm,
         each.before_jump, each.tags, each.unread_mm, each.counted_from, each.recorded_until,
-        each.speeds);
+        each.speeds, each.is_undated);
     a(parked);
   }
 };

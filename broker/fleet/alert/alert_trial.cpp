@@ -71,7 +71,8 @@ void AlertTrial::run_timers(BytesView id, Device& device, WallMillis until) {
     const UptimeMillis now = std::min(watch.next_wake(), device.backlog.due);
     if (now == never_wakes || now > until) break;
     const WatchContext context = context_of(id, device, now);
-    if (now == device.backlog.due) BacklogStep{context, reading_, watch, device.backlog}.fill({});
+    if (now == device.backlog.due && !extend_wait(device.backlog, device.backlog.waiting, now))
+      BacklogStep{context, reading_, watch, device.backlog}.fill({});
     read(device, now);
     WatchStep{context, reading_, watch}.on_time();
   }

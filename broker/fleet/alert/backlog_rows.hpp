@@ -39,14 +39,15 @@ struct TimelineRow {
   MeasurementTimes erased;  // Samples of these times give no trips or events.
   // The latest ways that no trip has counted. They are left out until late samples show them.
   std::vector<WatchSpan> unseen{};
+  bool has_undecided = false;  // Set while a Gap has undecided alerts, which any sample can decide.
 
   bool empty() const {
     return usual_ms == 0 && waiting_rows == 0 && left_out.count == 0 && erased.empty() &&
-           unseen.empty();
+           unseen.empty() && !has_undecided;
   }
   template <class Archive>
   void fields(Archive& a) {
-    a(usual_ms, waiting_rows, left_out, erased, unseen);
+    a(usual_ms, waiting_rows, left_out, erased, unseen, has_undecided);
   }
 };
 
@@ -73,6 +74,12 @@ struct Gap {
   // The live trips that have counted the way to `to`, with what they had counted by then.
   TripState joined;
 
+  // Since `to`.
+  std::optional<GeoPosition> first_fix{};
+  std::vector<Bytes> undecided{};  // The alerts whose condition has been null all the time.
+  // The alerts whose condition was null for this span, and has then started its `for`.
+  std::vector<WatchSpan> resumed{};
+
   // The trips for which its samples would count a way that is counted elsewhere.
   std::vector<Bytes> sealed;
 
@@ -80,7 +87,7 @@ struct Gap {
   template <class Archive>
   void fields(Archive& a) {
     a(reached, to, step_ms, definitions, is_filling, values, fixes.last, fixes.doubt, alerts, trips,
-      held, last_sample, open_alerts, joined, sealed);
+      held, last_sample, open_alerts, joined, sealed, first_fix, undecided, resumed);
   }
 };
 

@@ -17,9 +17,8 @@ namespace {
 constexpr std::uint64_t usual_ms_min = 2'000;
 constexpr std::size_t gaps_max = 4, gap_bytes_max = 8'192;
 constexpr WallMillis gap_age_max = 604'800'000;
-// How long an upload must pause before its samples run: if they follow the start of their gap, and
-// if older ones may still come.
-constexpr std::uint64_t wait_ms_in_order = 5'000, wait_ms_for_older = 30'000;
+// How long an upload must pause before its samples run: if they fill their gap, and if they do not.
+constexpr std::uint64_t wait_ms_if_whole = 5'000, wait_ms_for_more = 30'000;
 constexpr std::uint64_t wait_ms_for_rest = 3'600'000;  // Of an upload that has broken off.
 
 // Returns the longest pause that is no gap.
@@ -207,12 +206,31 @@ bool gap_overlaps(const Gap& gap, WallMillis from, WallMillis to) {
   };
   const auto is_parked = [&](const Parking& each) { return has(each.place) || has(each.odometer); };
   using std::ranges::any_of;
-  if (any_of(gap.joined.parked, is_parked)) return true;
+  if (has(gap.first_fix)) return true;
   return from <= last_signal_at(gap) &&
          (gap.reached <= to || any_of(gap.values.leaves(), is_within) || has(gap.fixes.last) ||
           any_of(gap.alerts.open, quotes) || any_of(gap.alerts.pending, quotes) ||
           any_of(gap.held, quotes) || any_of(gap.trips.open, is_driven) ||
           any_of(gap.joined.open, is_driven) || any_of(gap.trips.parked, is_parked));
+}
+
+bool extend_wait(Backlog& backlog, const std::vector<LateSample>& waiting, UptimeMillis now) {
+  if (!std::exchange(backlog.is_short_wait, false)) return false;
+  std::vector<WallMillis> times(waiting.size());
+  std::ranges::transform(waiting, times.begin(), &LateSample::at);
+  std::ranges::sort(times);
+  const auto is_partly_filled = [&times](const Gap& gap) {
+    WallMillis reached = gap.reached;
+    for (const WallMillis at : times) {
+      if (!gap.contains(at)) continue;
+      if (at > reached + gap.step_ms) return true;
+      reached = at;
+    }
+    return reached != gap.reached && reached + gap.step_ms < gap.to;
+  };
+  if (std::ranges::none_of(backlog.row.gaps, is_partly_filled)) return false;
+  backlog.due = now + wait_ms_for_more - wait_ms_if_whole;
+  return true;
 }
 
 void BacklogStep::before_merge(const DeviceState& state, const StateLeaves& values,
@@ -379,7 +397,7 @@ void BacklogStep::settle(const Coverage& coverage, const Gap* source) {
       if (seal_counted(gap, trip)) backlog_.has_changed_gaps = true;
     }
     for (const WatchSpan& alert : coverage.raises) {
-      if (alert.from <= last_signal_at(gap) && gap.to <= alert.to &&
+      if (alert.from <= episode_resumes_by(gap, alert.name) && gap.to <= alert.to &&
           add_name_once(gap.open_alerts, alert.name))
         backlog_.has_changed_gaps = true;
     }
@@ -414,20 +432,18 @@ bool BacklogStep::make_room(WallMillis newest) {
 
 std::vector<std::uint64_t> BacklogStep::take_late(const StateLeaves& values, WallMillis at) {
   std::vector<std::uint64_t> definitions;
-  bool is_in_order = false;
   for (Gap& gap : backlog_.row.gaps) {
     if (!gap.contains(at) || gap.to > context_.wall + clock_tolerance) continue;
+    // A message with only other values can have come live during the gap. Its repeat is no upload.
+    if (!gap.is_filling && values_read_by(context_.set, gap.definitions, values).empty()) continue;
     definitions.insert(definitions.end(), gap.definitions.begin(), gap.definitions.end());
-    is_in_order = is_in_order || at <= gap.reached + gap.step_ms;
     if (!std::exchange(gap.is_filling, true)) backlog_.has_changed_gaps = true;
   }
   if (definitions.empty()) return {};
   LateSample sample{at, values_read_by(context_.set, definitions, values)};
   if (encoded_bytes(sample) > gap_bytes_max) return {};
-  const bool was_in_order = (!backlog_.waiting.empty() || backlog_.timeline.waiting_rows != 0) &&
-                            backlog_.due <= context_.uptime + wait_ms_in_order;
-  backlog_.due =
-      context_.uptime + (is_in_order || was_in_order ? wait_ms_in_order : wait_ms_for_older);
+  backlog_.due = context_.uptime + wait_ms_if_whole;
+  backlog_.is_short_wait = true;
   backlog_.waiting.push_back(std::move(sample));
   return definitions;
 }
@@ -470,8 +486,9 @@ void BacklogStep::fill(std::vector<LateSample> stored) {
 
 void BacklogStep::resume() {
   if (backlog_.due != never_wakes) return;
+  backlog_.is_short_wait = false;
   if (backlog_.timeline.waiting_rows != 0) {
-    backlog_.due = context_.uptime + wait_ms_for_older;
+    backlog_.due = context_.uptime + wait_ms_for_more;
   } else if (std::ranges::any_of(backlog_.row.gaps, &Gap::is_filling)) {
     backlog_.due = context_.uptime + wait_ms_for_rest;
   }

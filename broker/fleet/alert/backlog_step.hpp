@@ -30,6 +30,7 @@ struct Backlog {
   std::vector<Gap> opened;          // By the last sample, until BacklogStep::keep_opened().
   std::vector<LateSample> waiting;  // Those that are not stored yet.
   UptimeMillis due = never_wakes;   // For BacklogStep::fill(). Only the leader's memory has it.
+  bool is_short_wait = false;  // Set by a late sample; cleared by extend_wait(). Not stored either.
 };
 
 // Returns true if a sample that replaces these values needs no BacklogStep.
@@ -37,6 +38,10 @@ bool is_usual_sample(const TimelineRow& timeline, const ReplacedValues& replaced
 
 // Returns true if the gap spans one of these times, or holds a value that was measured then.
 bool gap_overlaps(const Gap& gap, WallMillis from, WallMillis to);
+
+// Call when Backlog::due has come, with all samples that wait. If they leave a part of their gap
+// open, their upload may only be interrupted: it then postpones `due` once, and returns true.
+bool extend_wait(Backlog& backlog, const std::vector<LateSample>& waiting, UptimeMillis now);
 
 class BacklogStep {
  public:

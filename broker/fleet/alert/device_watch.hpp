@@ -50,6 +50,7 @@ struct SampleNote {
   bool is_in_doubt = false;     // Set if a node has sent the message again.
   bool is_duplicate = false;    // Set if its PUBLISH had the DUP flag.
   bool is_device_time = false;  // Set if its time comes from the device's clock.
+  bool is_undated = false;      // Set if its gateway knows only that it is not newer than its time.
   bool repeats_time = false;    // Set if it replaces values of its own time.
   // Set if it does so with news, and some time after them. It is dated at its arrival then.
   bool is_heartbeat = false;

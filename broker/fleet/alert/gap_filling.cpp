@@ -16,11 +16,42 @@ std::uint64_t less_or_zero(std::uint64_t whole, std::uint64_t part) {
   return whole - std::min(whole, part);
 }
 
-// The entry of Gap::open_alerts for an alert whose condition has been null since the gap.
-Bytes undecided_entry(const Bytes& alert) { return alert + '?'; }
-
 bool is_undecided(const Gap& gap, const Bytes& alert) {
-  return std::ranges::count(gap.open_alerts, undecided_entry(alert)) != 0;
+  return std::ranges::count(gap.undecided, alert) != 0;
+}
+
+// A null result ends no episode, so a first result that is true continues one from within the gap.
+// A visit can be that of another feature.
+void note_first_result(Gap& gap, const CompiledDefinition& alert, DeviceWatch& live) {
+  std::erase(gap.undecided, alert.name);
+  if (alert.each_feature) return;
+  if (const PendingCondition* const pending = live.find_pending(alert.id))
+    gap.resumed.push_back({alert.name, gap.to, pending->since});
+  if (std::ranges::count(live.alerts.open, alert.name, &OpenAlert::name) != 0)
+    gap.open_alerts.push_back(alert.name);
+}
+
+// Returns true if the gap has changed. `is_new` is set for the sample that has opened the gap.
+bool follow_undecided(const WatchContext& context, const StateReading& reading, DeviceWatch& live,
+                      Gap& gap, bool is_new) {
+  bool has_changed = false;
+  for (const std::uint64_t id : gap.definitions) {
+    const CompiledDefinition* const alert = context.set.find(id);
+    if (alert == nullptr || alert->is_trip) continue;
+    const bool was_null = is_undecided(gap, alert->name);
+    if (!was_null && !is_new) continue;
+    DefinitionStep step{context, reading, live, nullptr};
+    step.select(*alert);
+    const bool is_null = !step.test(alert->on) && step.test(alert->off) != true;
+    if (is_null == was_null) continue;
+    if (is_null) {
+      gap.undecided.push_back(alert->name);
+    } else {
+      note_first_result(gap, *alert, live);
+    }
+    has_changed = true;
+  }
+  return has_changed;
 }
 
 void copy_alert(std::uint64_t definition, const AlertState& from, AlertState& to) {
@@ -32,17 +63,16 @@ void copy_alert(std::uint64_t definition, const AlertState& from, AlertState& to
   std::ranges::sort(to.open, {}, &OpenAlert::name);
 }
 
-// The first fix after a gap is the only parking place in Gap::joined. Returns true if it is new.
+// Returns true if the gap has changed.
 bool note_first_fix(Gap& gap, const StateReading& reading) {
   const std::optional<GeoPoint>& fix = reading.position();
-  if (!fix || reading.position_at() < gap.to || !gap.joined.parked.empty()) return false;
-  gap.joined.parked.push_back({{}, trip_place(*fix, reading.position_at())});
+  if (!fix || reading.position_at() < gap.to || gap.first_fix) return false;
+  gap.first_fix = trip_place(*fix, reading.position_at());
   return true;
 }
 
 GeoPoint fix_after(const Gap& gap, const GeoPosition& late) {
-  if (gap.joined.parked.empty() || late.at >= gap.to) return late.point();
-  return gap.joined.parked.front().place.value_or(late).point();
+  return gap.first_fix && late.at < gap.to ? gap.first_fix->point() : late.point();
 }
 
 void take_distances(OpenTrip& trip, const OpenTrip& counted) {
@@ -97,10 +127,32 @@ void update_parking(Parking& live, const Parking& late) {
   live.was_cut = late.was_cut;
 }
 
+// Without a speed, the live trip has taken the step across the gap for movement, so it can lack the
+// stop that the late samples show.
+void join_stop(const WatchContext& context, DeviceWatch& live, const OpenTrip& trip,
+               const PendingCondition& late_stop, const Gap& gap) {
+  const WallMillis gap_end = last_signal_at(gap);
+  const bool has_stood =
+      trip.last && trip.last->at >= gap.to && !trip.has_moved && trip.heard_at <= gap_end;
+  const CompiledDefinition* const definition = context.set.find(trip.definition);
+  if (PendingCondition* const stop = live.find_pending(trip.definition)) {
+    if (has_stood || stop->since <= gap_end) stop->since = late_stop.since;
+  } else if (has_stood && definition != nullptr) {
+    live.alerts.pending.emplace_back(late_stop).definition = trip.definition;
+    live.stop_timer(trip.definition);
+    live.run_timer(trip.definition, definition->for_ms, context.uptime);
+  }
+}
+
 }  // namespace
 
 WallMillis last_signal_at(const Gap& gap) {
   return std::max(gap.to, newest_time(gap.last_sample, UINT64_MAX));
+}
+
+WallMillis episode_resumes_by(const Gap& gap, BytesView alert) {
+  const auto resumed = std::ranges::find(gap.resumed, alert, &WatchSpan::name);
+  return std::max(last_signal_at(gap), resumed != gap.resumed.end() ? resumed->to : 0);
 }
 
 void follow_gaps(const WatchContext& context, const StateReading& reading, DeviceWatch& live,
@@ -109,19 +161,8 @@ void follow_gaps(const WatchContext& context, const StateReading& reading, Devic
     for (Gap& gap : *gaps) {
       if (!context.set.trips().empty() && note_first_fix(gap, reading))
         backlog.has_changed_gaps = true;
-      for (const std::uint64_t id : gap.definitions) {
-        const CompiledDefinition* const alert = context.set.find(id);
-        if (alert == nullptr || alert->is_trip) continue;
-        const bool was_null = is_undecided(gap, alert->name);
-        if (!was_null && gaps != &backlog.opened) continue;
-        DefinitionStep step{context, reading, live, nullptr};
-        step.select(*alert);
-        const bool is_null = !step.test(alert->on) && step.test(alert->off) != true;
-        if (is_null == was_null) continue;
-        std::erase(gap.open_alerts, undecided_entry(alert->name));
-        if (is_null) gap.open_alerts.push_back(undecided_entry(alert->name));
+      if (follow_undecided(context, reading, live, gap, gaps == &backlog.opened))
         backlog.has_changed_gaps = true;
-      }
     }
   }
 }
@@ -131,7 +172,7 @@ void share_decided_alerts(const AlertSet& set, const DeviceWatch& live, const Ga
   for (const CompiledDefinition& alert : set.alerts()) {
     if (filled.reached != filled.to || !is_undecided(filled, alert.name)) continue;
     for (Gap& gap : gaps) {
-      if (gap.to < filled.to) std::erase(gap.open_alerts, undecided_entry(alert.name));
+      if (gap.to < filled.to) std::erase(gap.undecided, alert.name);
       if (gap.to <= filled.to || !is_undecided(gap, alert.name)) continue;
       copy_alert(alert.id, live.alerts, gap.alerts);
       std::erase(gap.open_alerts, alert.name);
@@ -268,8 +309,9 @@ bool GapFilling::join_pending(const AlertEvent& raised) {
   const auto alert = std::ranges::find(alerts, raised.name, &CompiledDefinition::name);
   if (alert == alerts.end()) return false;
   PendingCondition* const pending = live_.find_pending(alert->id);
-  if (pending == nullptr || pending->since > last_signal_at(gap_)) return false;
+  if (pending == nullptr || pending->since > episode_resumes_by(gap_, raised.name)) return false;
   pending->is_unknown = false;
+  pending->suspended_ms = 0;
   pending->since = less_or_zero(raised.at, alert->for_ms);
   live_.has_changed_alerts = true;
   return true;
@@ -293,7 +335,12 @@ void GapFilling::close_alerts() {
   using enum AlertEvent::Kind;
   for (AlertEvent& event : std::exchange(gap_.held, {})) {
     const bool is_open_live = std::ranges::count(gap_.open_alerts, event.name) != 0;
-    if (event.at >= gap_.to || is_open_live == (event.kind == raised)) continue;
+    if (event.at >= gap_.to) continue;
+    if (is_open_live == (event.kind == raised)) {
+      // The live watch has recorded this change, with a later time.
+      run_.watch.coverage.left_out.push_back(event.at);
+      continue;
+    }
     if (adopt(event) || (event.kind == raised && join_pending(event))) continue;
     AlertEvent reverse = forced_alert_event(
         event.name, event.device, is_open_live ? raised : cleared, gap_.to, "gap_ended", true);
@@ -341,10 +388,8 @@ bool GapFilling::join(const OpenTrip& late, DeviceWatch& late_watch) {
     trip->measured = late.measured;
     if (!trip->last) trip->last = late.last;
   }
-  const PendingCondition* const late_stop = late_watch.find_pending(late.definition);
-  PendingCondition* const stop = live_.find_pending(trip->definition);
-  if (stop != nullptr && late_stop != nullptr && stop->since <= last_signal_at(gap_))
-    stop->since = late_stop->since;
+  if (const PendingCondition* const late_stop = late_watch.find_pending(late.definition))
+    join_stop(context_, live_, *trip, *late_stop, gap_);
   *joined = late;
   if (has_moved_start && joined->last) joined->last->at = gap_.to;
   live_.has_changed_alerts = live_.has_changed_trips = true;

@@ -22,6 +22,8 @@ namespace naru::broker {
 
 // Returns the time of the last signal in the sample after the gap.
 WallMillis last_signal_at(const Gap& gap);
+// Returns the latest start of a live `for` that continues an episode from within the gap.
+WallMillis episode_resumes_by(const Gap& gap, BytesView alert);
 
 // Call when the live watch has seen a sample, with its reading. Notes in each gap the alerts whose
 // condition has been null since its end, and the first fix after it.

@@ -10,6 +10,7 @@
 #include "broker/session/leader/lane_outboxes.hpp"
 #include "broker/session/leader/lane_streams.hpp"
 #include "broker/session/topics/device_topics.hpp"
+#include "broker/stream/offset_gaps.hpp"
 
 namespace naru::broker {
 namespace {
@@ -30,9 +31,20 @@ void erase_places(DeviceWatch& watch, const std::optional<GeoPosition>& fix, Wal
   for (Parking& each : watch.trips.parked) {
     const bool is_confirmed =
         fix && fix->at > to && !has_left(each, {0, true, fix->point(), 0, {}, {}});
-    if (each.place && (!fix || is_covered(each.place->at)))
+    if (each.place && (!fix || is_covered(each.place->at))) {
       each.place = is_confirmed ? fix : std::nullopt;
+      each.erased_until = to;
+    }
     if (each.odometer && is_covered(each.odometer->at) && !is_confirmed) each.odometer.reset();
+  }
+}
+
+// The lost records may have ended these trips, so a later drive must not continue them.
+void end_trips_before(WallMillis lost_at, DeviceWatch& watch, BytesView device) {
+  for (std::size_t left = watch.trips.open.size(); left != 0; --left) {
+    const OpenTrip& trip = watch.trips.open[left - 1];
+    if (std::max({trip.started_at, trip.heard_at, measured_until(trip)}) < lost_at)
+      end_trip(watch, trip.name, device, TripEnd::rolled_back, false);
   }
 }
 
@@ -76,6 +88,11 @@ WatchDraft LaneAlerts::load(LaneState& lane, BytesView device) const {
   if (const auto known = devices.find(device); known != devices.end()) {
     draft.watch.timers = known->second.timers;
     draft.watch.batch_due = known->second.batch_due;
+    if (known->second.is_stored) return draft;
+  }
+  if (stores_details()) {
+    end_trips_before(time_of_loss(lane.offset_floor(), context_.wall + clock_tolerance),
+                     draft.watch, device);
   }
   return draft;
 }
@@ -84,8 +101,10 @@ Backlog& LaneAlerts::load_backlog(LaneState& lane, BytesView device, WatchDraft&
   if (draft.backlog) return *draft.backlog;
   Backlog& backlog = draft.backlog.emplace(rows_of(lane, device).load_backlog());
   const TextMap<Device>& devices = lanes_[lane.lane()].devices;
-  if (const auto known = devices.find(device); known != devices.end())
+  if (const auto known = devices.find(device); known != devices.end()) {
     backlog.due = known->second.backlog_due;
+    backlog.is_short_wait = known->second.is_short_wait;
+  }
   return backlog;
 }
 
@@ -166,6 +185,8 @@ void LaneAlerts::on_logged_report(LaneState& lane, BytesView device, const Sampl
                 sample.stamp.at, remember(lane.lane(), device).fix);
   WatchDraft draft = load(lane, device);
   WatchStep{context, reading_, draft.watch}.on_sample(sample);
+  if (rows_of(lane, device).load_timeline().has_undecided)
+    follow_gaps(context, reading_, draft.watch, load_backlog(lane, device, draft));
   store(lane, device, std::move(draft), unit);
 }
 
@@ -217,10 +238,14 @@ void LaneAlerts::store(LaneState& lane, BytesView device, WatchDraft draft, Unit
     idle_for_.reset();
   }
   Device& known = remember(lane.lane(), device);
-  if (draft.backlog) known.backlog_due = draft.backlog->due;
+  if (draft.backlog) {
+    known.backlog_due = draft.backlog->due;
+    known.is_short_wait = draft.backlog->is_short_wait;
+  }
   wake_by(lane.lane(), device, known, std::min(draft.watch.next_wake(), known.backlog_due));
   known.timers = std::move(draft.watch.timers);
   known.batch_due = draft.watch.batch_due;
+  known.is_stored = true;
 }
 
 // The record is appended even if streams take no more messages, because the state has changed.
@@ -264,6 +289,7 @@ void LaneAlerts::on_row_settled(LaneState& lane, DeviceRowName name, bool has_fa
   if (has_failed && follows_reports(name.kind) && (is_state || name.kind != DeviceRowKind::state)) {
     Device& known = remember(lane.lane(), name.device());
     known.fix = {};
+    known.is_stored = false;
     known.backlog_due = never_wakes;
     wake_by(lane.lane(), name.device(), known, uptime_ + retry_after);
   } else if (is_state && rows_.latest(lane, name) == nullptr) {
@@ -315,7 +341,8 @@ std::size_t LaneAlerts::wake(LaneState& lane, BytesView device) {
   Backlog& backlog = load_backlog(lane, device, draft);
   UnitDraft unit{context_.units};
   std::vector<LateSample> waiting;
-  const bool is_due = backlog.due <= uptime_;
+  const bool is_due = backlog.due <= uptime_ &&
+                      !extend_wait(backlog, rows_of(lane, device).load_waiting(backlog), uptime_);
   if (!is_enabled()) {
     if (!backlog.row.empty()) drop_backlog(lane, device, draft, unit);
     rows_of(lane, device).store(TagHistory{}, unit);

@@ -85,9 +85,11 @@ class LaneAlerts {
   struct Device {
     std::vector<WatchTimer> timers;
     UptimeMillis batch_due = 0, backlog_due = never_wakes;
+    bool is_short_wait = false;  // As in Backlog.
     // Its entry in Lane::wakes. A report that only postpones a timer leaves it as it is.
     UptimeMillis wake = never_wakes;
     FixHint fix;
+    bool is_stored = false;  // Set when this leader stores its watch; cleared if the write fails.
   };
   struct Lane {
     TextMap<Device> devices;

@@ -26,7 +26,7 @@ constexpr std::uint64_t untimed_step_ms = 600'000;
 
 constexpr auto trip_end_names =
     std::to_array<BytesView>({"stopped", "silence", "no_fix", "tags_changed", "requested",
-                              "definition_changed", "state_deleted"});
+                              "definition_changed", "state_deleted", "rolled_back"});
 
 std::uint64_t millis_since(WallMillis earlier, const TripSample& sample) {
   const std::uint64_t millis = sample.at - std::min(earlier, sample.at);
@@ -58,6 +58,7 @@ void write_trip_measures(const OpenTrip& trip, JsonObjectWriter& json) {
   json.text("distance_source", is_by_odometer ? "odometer" : is_known ? "positions" : "");
   json.raw("top_speed", trip.top_speed);
   if (!trip.tags.empty()) json.raw("tags", trip.tags);
+  if (trip.is_undated) json.raw("undated", "true");
 }
 
 AlertEvent trip_event(const OpenTrip& trip, BytesView device, WallMillis ended_at, TripEnd reason,
@@ -187,7 +188,7 @@ void replace_top_speed(OpenTrip& trip, WallMillis gap_end, BytesView speed) {
 }
 
 bool has_new_reading(const std::optional<OdometerReading>& known, const TripSample& sample) {
-  if (!known) return sample.is_odometer_current;
+  if (!known || known->source != sample.odometer_source) return sample.is_odometer_current;
   return sample.odometer_mm != known->mm &&
          (sample.is_odometer_current || sample.odometer_at > known->at);
 }
@@ -197,7 +198,8 @@ bool is_unseen_way(const Parking& parking, const TripSample& sample) {
       !parking.was_cut)
     return false;
   const double limit_m = parking.was_cut ? drift_at_rest_m : handover_m_max;
-  if (parking.odometer && sample.odometer_mm > parking.odometer->mm + millimetres(limit_m))
+  if (parking.odometer && parking.odometer->source == sample.odometer_source &&
+      sample.odometer_mm > parking.odometer->mm + millimetres(limit_m))
     return true;
   return parking.place && sample.position &&
          metres_between(parking.place->point(), *sample.position) > limit_m;
@@ -241,12 +243,14 @@ bool extend_trip(OpenTrip& trip, const TripSample& sample, bool is_stopping) {
 bool read_odometer(OpenTrip& trip, const TripSample& sample) {
   if (!trip.odometer) trip.odometer_mm = trip.distance_mm;
   if (!sample.odometer_mm) return false;
-  const OdometerReading reading{*sample.odometer_mm, sample.at};
+  const OdometerReading reading = sample.reading();
   const std::optional<OdometerReading> known = trip.odometer, odd = trip.odd_odometer;
   if (known && reading.mm == known->mm && trip.last && sample.odometer_at >= trip.last->at)
     return std::exchange(trip.unread_mm, 0) != 0;
   if (!has_new_reading(known, sample) || (odd && reading.mm == odd->mm)) return false;
-  if (known) {
+  if (known && known->source != reading.source) {
+    trip.odometer_mm += trip.unread_mm;  // The fixes give the way between two different odometers.
+  } else if (known) {
     const bool follows_known = can_rise(trip, *known, reading.mm, sample);
     const bool follows_odd = odd && can_rise(trip, *odd, reading.mm, sample);
     if (follows_odd && (odd->mm > known->mm || !follows_known)) {
@@ -284,7 +288,7 @@ Parking parking_after(const OpenTrip& trip, bool was_cut) {
   std::optional<OdometerReading> odometer = is_odometer_behind(trip) ? std::nullopt : trip.odometer;
   // The next reading includes the way that the fixes have given to this trip.
   if (odometer && trip.last && trip.unread_mm != 0)
-    odometer = {odometer->mm + trip.unread_mm, trip.last->at};
+    odometer = {odometer->mm + trip.unread_mm, trip.last->at, odometer->source};
   return {trip.name,          trip.last, odometer, was_cut, trip.tags, measured_until(trip),
           trip.recorded_until};
 }
@@ -296,7 +300,7 @@ void move_start(OpenTrip& trip, const TripSample& sample) {
   moved.speeds = std::move(trip.speeds);
   Parking parking{trip.name, {}, {}, false, trip.tags, sample.at, trip.recorded_until};
   if (sample.position) parking.place = trip_place(*sample.position, sample.position_at);
-  if (sample.is_odometer_current) parking.odometer = {sample.odometer_mm.value_or(0), sample.at};
+  if (sample.is_odometer_current) parking.odometer = sample.reading();
   leave_parking(moved, parking, sample);
   trip = std::move(moved);
 }

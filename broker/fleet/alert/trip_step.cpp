@@ -12,6 +12,7 @@ namespace {
 
 constexpr WallMillis recent_ms = 60'000;  // An older speed or fix says nothing about a sample.
 constexpr WallMillis odometer_age_max = 5'000;  // It can come in a message of its own.
+constexpr WallMillis fix_lead_max = 5'000;      // So can a fix, ahead of its speed.
 
 void finish_trip(DefinitionStep& step, TripEnd reason, std::optional<WallMillis> stopped_at = {}) {
   end_trip(step.watch, step.definition().name, step.context.device, reason, step.context.is_late(),
@@ -40,6 +41,7 @@ TripSample measure_sample(DefinitionStep& step) {
       sample.odometer_at = std::max(sample.odometer_at, step.reading.field(input).at);
   }
   sample.is_odometer_current = sample.odometer_mm && sample.odometer_at + odometer_age_max >= at;
+  sample.odometer_source = trip.odometer_id;
   return sample;
 }
 
@@ -74,7 +76,7 @@ bool follow_parked(DefinitionStep& step, Parking& parking, const TripSample& sam
   if ((moves || reads) && is_unseen_way(parking, sample))
     step.watch.coverage.unseen.push_back({parking.name, parking.seen_at, sample.at});
   if (moves) parking.place = trip_place(sample.position.value_or(GeoPoint{}), sample.position_at);
-  if (reads) parking.odometer = {sample.odometer_mm.value_or(0), sample.at};
+  if (reads) parking.odometer = sample.reading();
   if (moves || !is_away) {
     const WallMillis seen_at = std::min(parking.place ? sample.position_at : sample.at,
                                         parking.odometer ? sample.odometer_at : sample.at);
@@ -100,21 +102,53 @@ void stay_parked(DefinitionStep& step, const TripSample& sample, bool has_stoppe
   if (is_changed && step.context.stores_details) step.watch.has_changed_trips = true;
 }
 
+// For a sample that sets the vehicle moving. Newer fixes that have arrived before it were taken
+// for drift, so the trip has only the straight line to the last of them.
+void leave_out_early_fixes(DefinitionStep& step, const TripSample& sample) {
+  if (!sample.is_device_time || sample.position_at <= sample.at + fix_lead_max ||
+      sample.position_at > step.context.wall + clock_tolerance)
+    return;
+  step.watch.coverage.left_out.push_back(sample.at);
+  step.watch.coverage.left_out.push_back(sample.position_at);
+}
+
+// Returns true if the trip would have continued the last one, had its first sample come in time.
+bool follows_short_stop(const DefinitionStep& step, const Parking& parking, const OpenTrip& trip) {
+  const WallMillis lasted_at = parking.recorded_until + step.definition().for_ms;
+  return parking.recorded_until != 0 && !parking.was_cut && parking.tags == trip.tags &&
+         trip.started_at > parking.recorded_until && trip.started_at <= lasted_at &&
+         lasted_at < step.context.wall;
+}
+
 // Returns null if only values from before the last trip's end say that one begins.
 OpenTrip* begin_trip(DefinitionStep& step, const TripSample& sample) {
   const CompiledDefinition& definition = step.definition();
   const Parking& parking = step.watch.parking(definition.name);
+  const bool is_recorded = sample.is_device_time && sample.at <= parking.recorded_until;
   if (parking.was_cut && !has_left(parking, sample) &&
-      !shows_activity(step, parking.place.has_value()))
+      (is_recorded || !shows_activity(step, parking.place.has_value())))
     return nullptr;
   OpenTrip trip{definition.name, definition.id, sample.at};
   trip.heard_at = sample.at;
   trip.tags = step.describe_tags(sample.at);
   leave_parking(trip, parking, sample);
+  leave_out_early_fixes(step, sample);
+  if (follows_short_stop(step, parking, trip)) step.watch.coverage.leave_out(*step.sample);
+  // Measuring the way from an erased place would take keeping that place.
+  if (parking.erased_until != 0 && !parking.place && !trip.odometer)
+    step.watch.coverage.unseen.push_back(
+        {trip.name, std::min(parking.erased_until, sample.at), sample.at});
   std::erase_if(step.watch.trips.parked,
                 [&](const Parking& each) { return each.name == definition.name; });
   step.watch.has_changed_alerts = step.watch.has_changed_trips = true;
   return &step.watch.trips.open.emplace_back(std::move(trip));
+}
+
+// The position of a stop can come just after its speed. The whole reports of a backlog arrive as
+// closely, so without the device's clock only a message without the trip's values counts.
+bool belongs_to_stop(const DefinitionStep& step, const PendingCondition& stop) {
+  if (step.now() > stop.since + signal_spread_ms) return false;
+  return step.now() <= stop.since || step.sample->is_device_time || !reports_trip_values(step);
 }
 
 // Returns true if the sample shows that the trip goes on.
@@ -126,13 +160,13 @@ bool measure_trip(DefinitionStep& step, OpenTrip& trip, const TripSample& sample
   const std::uint64_t before = distances();
   const WallMillis counted_from = trip.counted_from;
   const PendingCondition* const stop = step.watch.find_pending(trip.definition);
-  // The position of the stop can be dated just after its speed.
-  const bool is_stopped = stop != nullptr && ends != false &&
-                          sample.at > stop->since + (sample.is_device_time ? signal_spread_ms : 0);
+  const bool is_stopped = stop != nullptr && ends != false && !belongs_to_stop(step, *stop);
+  if (stop != nullptr && ends == false) leave_out_early_fixes(step, sample);
   bool is_changed = !is_stopped && extend_trip(trip, sample, ends == true);
   if (counted_from != 0 && trip.counted_from > counted_from)
     step.watch.coverage.unseen.push_back({trip.name, counted_from, trip.counted_from});
   if (read_odometer(trip, sample)) is_changed = true;
+  if (step.sample->is_undated && !std::exchange(trip.is_undated, true)) is_changed = true;
   const bool goes_on =
       !is_stopped && (distances() != before || shows_activity(step, trip.last.has_value()));
   if (goes_on && step.context.stores_details && sample.at > trip.heard_at) {
@@ -183,8 +217,9 @@ void apply_to_trip(DefinitionStep& step) {
   if (trip == nullptr && begins == true && ends != true) trip = begin_trip(step, sample);
   if (trip == nullptr) return stay_parked(step, sample, begins == false || ends == true);
 
-  // Some trackers report no speed while the car stands.
-  if (!ends && definition.for_ms != 0 && step.has_reported_null())
+  // Some trackers report no speed while the car stands. A resent fix does not show that it stands.
+  const bool is_resent = step.sample->repeats_time && !step.sample->is_heartbeat;
+  if (!ends && !is_resent && definition.for_ms != 0 && step.has_reported_null())
     ends = stays_put(*trip, sample, step.watch.find_pending(definition.id) != nullptr);
   const bool goes_on = measure_trip(step, *trip, sample, ends);
   if (const auto stopped_at = ends ? step.follow(ends) : std::nullopt)

@@ -93,6 +93,10 @@ Backlog WatchRows::load_backlog() const {
 
 void WatchRows::store(Backlog& backlog, UnitDraft& unit) {
   if (!backlog.waiting.empty()) append_waiting(backlog, unit);
+  const bool has_undecided = std::ranges::any_of(
+      backlog.row.gaps, [](const Gap& each) { return !each.undecided.empty(); });
+  if (std::exchange(backlog.timeline.has_undecided, has_undecided) != has_undecided)
+    backlog.has_changed_timeline = true;
   if (backlog.has_changed_timeline) put(DeviceRowKind::timeline, backlog.timeline, unit);
   if (backlog.has_changed_gaps) put(DeviceRowKind::gaps, backlog.row, unit);
 }
@@ -128,14 +132,20 @@ void WatchRows::append_waiting(Backlog& backlog, UnitDraft& unit) {
   backlog.waiting.clear();
 }
 
-std::vector<LateSample> WatchRows::take_waiting(Backlog& backlog, UnitDraft& unit) {
+std::vector<LateSample> WatchRows::load_waiting(const Backlog& backlog) const {
   std::vector<LateSample> samples;
+  for (std::uint32_t number = 1; number <= backlog.timeline.waiting_rows; ++number) {
+    auto row = load<LateSamplesRow>(DeviceRowKind::late_samples, waiting_row_id(device_, number));
+    std::ranges::move(row.samples, std::back_inserter(samples));
+  }
+  return samples;
+}
+
+std::vector<LateSample> WatchRows::take_waiting(Backlog& backlog, UnitDraft& unit) {
+  std::vector<LateSample> samples = load_waiting(backlog);
   const std::uint32_t count = std::exchange(backlog.timeline.waiting_rows, 0);
   for (std::uint32_t number = 1; number <= count; ++number) {
-    const Bytes id = waiting_row_id(device_, number);
-    auto row = load<LateSamplesRow>(DeviceRowKind::late_samples, id);
-    std::ranges::move(row.samples, std::back_inserter(samples));
-    rows_.put(lane_, {DeviceRowKind::late_samples, id}, {}, unit);
+    rows_.put(lane_, {DeviceRowKind::late_samples, waiting_row_id(device_, number)}, {}, unit);
     backlog.has_changed_timeline = true;
   }
   return samples;

@@ -26,7 +26,8 @@ class WatchRows {
   Backlog load_backlog() const;
   // Returns true if Backlog::waiting would take the device or its lane beyond its share of memory.
   bool is_full(const Backlog& backlog) const;
-  // Returns the stored samples that wait, and deletes their rows.
+  // Each returns the stored samples that wait. take_waiting() also deletes their rows.
+  std::vector<LateSample> load_waiting(const Backlog& backlog) const;
   std::vector<LateSample> take_waiting(Backlog& backlog, UnitDraft& unit);
 
   TagHistory load_tag_history() const;

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include "broker/fleet/alert/device_watch.hpp"
 #include "broker/fleet/device/device_state.hpp"
+#include "broker/mqtt/age_claim.hpp"
 #include "broker/session/hop/state_request.hpp"
 
 namespace naru::broker {
@@ -42,11 +43,14 @@ inline MessagePlace place_message(DeviceState& state, const hop::StreamAppend& a
 inline SampleNote describe_sample(const hop::StreamAppend& append, WallMillis at,
                                   const Evidence& evidence) {
   const storage::MessageView& view = append.message.message->view();
+  const bool is_device_time = evidence.source == TimeSource::device_clock;
   return {{at, view.stamp.epoch, view.stamp.publish},
           view.is_will() ? SampleNote::Kind::will : SampleNote::Kind::report,
           append.repeat != Repeat::none,
           evidence.may_be_repeat,
-          evidence.source == TimeSource::device_clock};
+          is_device_time,
+          !is_device_time &&
+              mqtt::find_user_property(view.properties, mqtt::undated_property).has_value()};
 }
 
 }  // namespace naru::broker

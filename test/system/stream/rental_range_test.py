@@ -45,6 +45,16 @@ def test_a_parking_place_that_was_reported_after_the_range_stays(node, join, end
     assert [trip["distance_m"] for trip in trips(node)] == [2000]
 
 
+def test_the_way_from_an_erased_parking_place_is_reported_as_left_out(node, join) -> None:
+    car = join(node)
+    drive(car, (0, 0, 0))
+    erase(node, BEGIN - 9000, BEGIN + 1000)
+    drive(car, (120, 60, 1), (180, 0, 2))
+    answer = node.get("/v1/devices/car/trips?from=0")
+    assert [trip["distance_m"] for trip in answer["trips"]] == [1000]
+    assert answer["left_out"] == {"samples": 2, "from": BEGIN + 1000, "to": BEGIN + 120_000}
+
+
 def test_a_gap_after_the_range_still_gives_its_trip(node, join) -> None:
     car = join(node)
     drive(car, (0, 0, 0), (1800, 0, 2))

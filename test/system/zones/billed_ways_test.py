@@ -503,3 +503,75 @@ def test_a_track_pairs_coordinates_by_their_times(car):
         car.send([{"ts": each["ts"] + 0.02, "lon": each["lon"]}])
     track = car.node.get("/v1/devices/car/track")["geometry"]["coordinates"]
     assert track == [pytest.approx([each["lon"], each["lat"]]) for each in samples]
+
+
+@pytest.mark.parametrize("has_had_fix", [False, True])
+@pytest.mark.parametrize("is_apart", [False, True])
+def test_a_late_fix_needs_no_earlier_fix_and_can_come_in_halves(car, has_had_fix, is_apart):
+    car.send(car.park(int(has_had_fix)))
+    late = car.go(1, lon=8.001) + car.go(1, lon=8.002)
+    car.send(car.park(1, **NO_FIX))
+    for each in late:
+        halves = without([each], "lon") + without([{**each, "ts": each["ts"] + 0.02}], "lat")
+        car.send(halves if is_apart else [each])
+    position = car.node.get("/v1/devices/car")["position"]
+    assert (position["lat"], position["lon"]) == (late[-1]["lat"], 8.002)
+
+
+def test_a_late_fix_does_not_bring_an_erased_position_back(car):
+    samples = car.go(2)
+    car.send(samples)
+    assert car.node.api("DELETE", f"/v1/devices/car?from=0&to={car.now * 1000}")[0] < 300
+    car.send(samples[:1])
+    assert car.node.get("/v1/devices/car")["position"] is None
+
+
+@pytest.mark.parametrize(("lasts", "ahead"), [({}, 1), ({"for": "1m"}, 1), ({"for": "1m"}, 8)])
+@pytest.mark.parametrize("episodes", [1, 2])
+def test_a_null_after_a_gap_ends_no_episode(car, lasts, ahead, episodes):
+    car.define("alerts/low", {"when": "fuel < 20", **lasts})
+    car.send(car.park(3, fuel=90))
+    late = car.park(10, fuel=10)
+    car.send(car.park(1, fuel="unknown") + car.park(episodes - 1, fuel=90))
+    car.upload(car.park(ahead, fuel=10) + late)
+    car.send(car.park(8, fuel=10) + car.park(1, fuel=90))
+    assert sorted(car.listed("events", "event")) == sorted(["raised", "cleared"] * episodes)
+
+
+@pytest.mark.long
+def test_an_interrupted_upload_waits_longer_than_a_whole_one(car):
+    van = Car(car.node, car.client, "van")
+    for each in car, van:
+        each.send(each.park(3))
+        late = each.go(5) + each.go(5, -150) + each.park(2)
+        each.send(each.park(1) + (late if each is van else late[:2] + late[8:]))
+        if each is car:
+            rest = late[2:8]
+    wait_until(lambda: van.listed("trips", "late"), what="the trip of the whole upload")
+    car.upload(rest)
+    car.expect_trips(1500)
+    assert not car.has_left_out()
+
+
+def test_a_trip_marks_the_reports_of_an_undated_boot(car):
+    car.define("trips/drive", {"begin": "speed > 5"})
+    mark = [("user_property", ("naru-undated", "1"))]
+    for lacks, properties in ("odo", mark), ("ts", mark), ("ts", []):
+        start, stop = without(car.go(1) + car.park(1), lacks)
+        car.client.publish("vehicles/car/telemetry", json.dumps(start), 1, False, properties)
+        car.send([stop])
+    assert car.listed("trips", "undated") == [None, True, None]
+
+
+def test_a_resent_sample_without_a_speed_is_no_stop(car):
+    car.send(car.park(3) + car.go(3) + car.go(1, speed=None) * 2)
+    stopped_at = (car.now + 10) * 1000
+    car.expect_trips(600)
+    assert car.listed("trips", "ended_at") == [stopped_at]
+
+
+def test_a_resent_sample_of_a_recorded_trip_begins_no_other(car):
+    samples = car.park(3) + car.go(3, fuel=50)
+    car.now += 3600
+    car.send([*samples, {"ts": car.now, "fuel": 50}, samples[-1]])
+    car.expect_trips(450)

@@ -118,7 +118,8 @@ class Car:
         self.raised, self.due, self.held = {}, {}, {}
         self.trip, self.place, self.was_cut = None, None, False
         self.events, self.trips = [], []
-        self.decided_at = {}  # By alert, the last sample whose result was not null.
+        # By alert: the time of its first result after the gap that is not null, and if it was open.
+        self.first_result = {}
         self.lasted = []  # The alert, the start of its `for`, and the time of its raise.
 
     def conditions(self, zones):
@@ -139,9 +140,11 @@ class Car:
 
     def joins(self, alert, at, gap_end):
         """A stretch that goes on after the gap raises its alert once."""
-        if any(name == alert and since <= gap_end <= to for name, since, to in self.lasted):
+        resumed, _ = self.first_result[alert]
+        if any(name == alert and since <= resumed and gap_end <= to
+               for name, since, to in self.lasted):
             return True
-        if self.due.get(alert, math.inf) > gap_end + LASTS_MS:
+        if self.due.get(alert, math.inf) > resumed + LASTS_MS:
             return False
         self.due[alert], self.held[alert] = at, True
         return True
@@ -190,7 +193,7 @@ class Car:
                 del self.raised[alert]
             self.held[alert] = when
             if when is not None:
-                self.decided_at[alert] = now
+                self.first_result.setdefault(alert, (now, alert in self.raised))
 
     def travel(self, sample, fix):
         speed, now = sample.get("speed"), sample["at"]
@@ -228,7 +231,7 @@ class Car:
 def late_pairs(events, raised, live, gap_end):
     """Late changes come in pairs, unless the condition has been null since the gap.
 
-    `raised` has the alerts that were open at the end of the gap.
+    `raised` has the alerts that were open at the end of the gap, or at their first result after it.
     """
     for alert in {each[2] for each in events}:
         changes = [each for each in events if each[2] == alert]
@@ -236,7 +239,7 @@ def late_pairs(events, raised, live, gap_end):
             at, kind, _ = changes[-1]
             if at >= gap_end or (kind == "raised") == (alert in raised):
                 changes.pop()
-            elif live.decided_at.get(alert, 0) < gap_end:
+            elif alert not in live.first_result:
                 live.due.pop(alert, None)
                 live.raised.pop(alert, None)
                 if kind == "raised":
@@ -269,10 +272,12 @@ def results(drive, zones, delay=None):
     then.events, then.trips = [], []
     for sample in [*drive.late, newest]:
         then.take(sample, zones)
+    car.first_result = {}
     car.take(newest, zones)
     raised, sooner = set(car.raised), later[:delay]
     for sample in sooner:
         car.take(sample, zones)
+    raised |= {alert for alert, (_, is_open) in car.first_result.items() if is_open}
     events, car.events = sorted(car.events), []
     late_events = sorted(late_pairs(then.events, raised, car, newest["at"]))
     for sample in later[len(sooner):]:

@@ -7,7 +7,7 @@ import pytest
 
 from cluster_actions import await_format, naru
 from http_api import client_of, with_api
-from narud_server import DEFAULT_SECTIONS, STATE_RULE, wait_until
+from narud_server import DEFAULT_SECTIONS, STATE_RULE
 
 SECTIONS = f"{DEFAULT_SECTIONS}\n{STATE_RULE}time at\n"
 DRIVE = {"begin": "speed > 5", "for": "5m", "tags": "rental"}
@@ -146,7 +146,8 @@ def test_a_late_drive_belongs_to_the_rental_of_its_time(fleet, join):
     listener = join(fleet.node)
     listener.subscribe("$events/alerts/#", 1)
     upload_late_drive(fleet)
-    trips = wait_until(lambda: fleet.listed("trips", "distance_m", "late", "tags"), 60, "the trip")
+    assert fleet.node.api("POST", "/v1/devices/car/trips/drive/end")[0] == 404  # Runs a backlog.
+    trips = fleet.listed("trips", "distance_m", "late", "tags")
     assert trips == [(3000, True, {"rental": "r1"})]
     assert fleet.listed("events", "event", "late") == [("raised", True), ("cleared", True)]
     assert fleet.node.get("/v1/open-alerts")["alerts"] == []

@@ -75,6 +75,15 @@ TEST_CASE("late samples do not disturb the present state of an alert", "[alert]"
   CHECK(drive.events() == expected);
 }
 
+TEST_CASE("an upload with a hole waits for the rest", "[alert]") {
+  Drive drive{{{"low", "battery < 20"}}};
+  drive.batch({{10, high}, {20, high}, {30, high}, {70, high}});
+  drive.batch({{40, high}, {60, high}});
+  drive.now += 20'000;
+  drive.report(50, low);
+  CHECK(drive.events() == "+low@50! -low@60!");
+}
+
 TEST_CASE("a late sample that no gap takes is counted", "[alert]") {
   Drive drive{{{"low", "battery < 20"}}};
   drive.batch({{1, high}, {3, high}, {5, high}});

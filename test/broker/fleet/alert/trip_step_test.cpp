@@ -122,6 +122,18 @@ TEST_CASE("without a speed, the fixes show whether the car stands", "[alert]") {
   CHECK(drive.events() == "-drive@181");
 }
 
+TEST_CASE("a fix that trails the stop counts without the device's clock", "[alert]") {
+  Drive drive{{}, {by_speed}};
+  const auto arrive = [&drive](WallMillis at, BytesView json) {
+    drive.trial.add("car", Report::parse(json, {}).value(), at);
+  };
+  arrive(1'000, R"({"speed":60,"lat":50,"lon":8})");
+  arrive(61'000, R"({"speed":0})");
+  arrive(61'020, R"({"lat":50.01,"lon":8})");
+  REQUIRE(drive.events() == "-drive@61");
+  CHECK_THAT(drive.json(0), Contains(R"("distance_m":1112,)"));
+}
+
 TEST_CASE("a trip without positions has no distance", "[alert]") {
   Drive drive{{}, {by_speed}};
   drive.batch({{1, R"({"speed":30})"}, {9, R"({"speed":0})"}, {10, R"({"speed":null})"}});
