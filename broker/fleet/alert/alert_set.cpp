@@ -146,6 +146,8 @@ Result<void> AlertSet::parse(CompiledDefinition& definition, BytesView tags, Sou
   }
   if (definition.is_trip && !tags.empty()) Encoder{encoded}(definition.carried_tags);
   definition.id = definition_id(encoded);
+  definition.on_id = definition_id(on.text);
+  definition.odometer_id = definition_id(odometer.text);
   definition.reads_tags = fields.reads_tags();
   definition.reads_position = fields.reads_position();
   for (const JsonPath& path : fields.paths()) definition.inputs.push_back(add_input(path));

@@ -30,6 +30,8 @@ struct CompiledDefinition {
   std::vector<Bytes> carried_tags{};
   bool is_trip = false, each_feature = false;
   bool reads_position = false, reads_tags = false;  // In its expressions.
+  // Hashes of single expressions. They show what an edit of the definition has left unchanged.
+  std::uint64_t on_id = 0, odometer_id = 0;
 
   bool is_silence_alert() const { return !is_trip && silent_ms != 0; }
   bool applies_to(BytesView device) const;

@@ -60,7 +60,8 @@ void raise_alert(DefinitionStep& step, WallMillis since, WallMillis at, Bytes va
                std::move(values),
                0,
                {},
-               std::move(measured)});
+               std::move(measured),
+               alert.on_id});
 }
 
 void clear_alert(DefinitionStep& step, std::vector<OpenAlert>::iterator open) {
@@ -115,8 +116,14 @@ AlertEvent forced_alert_event(BytesView alert, BytesView device, EventKind kind,
 
 void pass_alert_time(DefinitionStep& step) {
   if (auto lasted = step.take_lasted())
-    raise_alert(step, lasted->since, lasted->since + step.definition().for_ms,
+    raise_alert(step, lasted->since, lasted->deadline(step.definition().for_ms),
                 std::move(lasted->values), std::move(lasted->measured));
+}
+
+// If both conditions hold, the alert stays open. Otherwise every sample would toggle it.
+bool clears_alert(DefinitionStep& step, DefinitionStep::Truth when) {
+  const CompiledDefinition& alert = step.definition();
+  return alert.off ? when != true && step.test(alert.off) == true : when == false;
 }
 
 void apply_to_alert(DefinitionStep& step) {
@@ -129,8 +136,7 @@ void apply_to_alert(DefinitionStep& step) {
   if (open == step.watch.alerts.open.end()) {
     if (const auto since = step.follow(when))
       raise_alert(step, *since, step.now(), step.describe_values(), step.times_of_values());
-  } else if (alert.off ? when != true && step.test(alert.off) == true : when == false) {
-    // If both conditions hold, the alert stays open. Otherwise every sample would toggle it.
+  } else if (clears_alert(step, when)) {
     clear_alert(step, open);
   }
   if (is_outside) end_visit(step);
@@ -145,8 +151,8 @@ void resume_alert(DefinitionStep& step, WallMillis since) {
   if (zone && zone->side == ZoneSide::inside) follow_visit(step, *zone);
   if (alert.for_ms == 0)
     return raise_alert(step, since, since, step.describe_values(), step.times_of_values());
-  step.watch.alerts.pending.push_back(
-      {alert.id, since, false, step.describe_values(), step.times_of_values(), alert.name});
+  step.watch.alerts.pending.push_back({alert.id, since, false, step.describe_values(),
+                                       step.times_of_values(), alert.name, alert.on_id});
   step.watch.has_changed_alerts = true;
 }
 

@@ -15,6 +15,8 @@ namespace naru::broker {
 
 // Raises the alert if its condition had lasted before the sample, or before now.
 void pass_alert_time(DefinitionStep& step);
+// Returns true if the state clears the alert, given the result of its `when`.
+bool clears_alert(DefinitionStep& step, DefinitionStep::Truth when);
 // REQUIRES: the step has a sample.
 void apply_to_alert(DefinitionStep& step);
 // Starts `for` without a sample, if the alert is closed and the state meets its condition.

@@ -13,6 +13,17 @@ namespace {
 
 constexpr std::size_t event_values_bytes_max = 2'048;
 
+// Returns true if the condition has changed between true and null.
+bool suspend_or_resume(PendingCondition& pending, bool is_unknown, WallMillis now) {
+  if (std::exchange(pending.is_unknown, is_unknown) == is_unknown) return false;
+  if (is_unknown) {
+    pending.unknown_since = now;
+  } else if (pending.unknown_since != 0) {
+    pending.suspended_ms += now - std::min(now, pending.unknown_since);
+  }
+  return true;
+}
+
 }  // namespace
 
 DeviceTags DefinitionStep::tags_at(WallMillis at) const {
@@ -124,7 +135,7 @@ std::optional<PendingCondition> DefinitionStep::take_lasted() {
   const PendingCondition* const pending = watch.find_pending(definition_->id);
   if (pending == nullptr || (pending->is_unknown && !definition_->is_trip)) return std::nullopt;
   const bool has_lasted =
-      sample != nullptr ? sample->stamp.at > pending->since + definition_->for_ms
+      sample != nullptr ? sample->stamp.at > pending->deadline(definition_->for_ms)
                         : watch.run_timer(definition_->id, definition_->for_ms, context.uptime);
   if (!has_lasted) return std::nullopt;
   PendingCondition lasted = *pending;
@@ -142,22 +153,23 @@ std::optional<WallMillis> DefinitionStep::follow(Truth condition) {
     pending = &watch.alerts.pending.emplace_back(
         PendingCondition{id, now(), false, describe_values(), times_of_values()});
     if (!definition_->is_trip) pending->alert = definition_->name;
+    pending->on_id = definition_->on_id;
   }
   const bool time_passes = !sample->repeats_time && sample->kind != SampleNote::Kind::tags;
-  const WallMillis since = pending->since;
-  if (condition == false || (condition == true && time_passes && now() >= since + duration)) {
+  const bool is_unknown = !condition.has_value();
+  const bool has_changed = suspend_or_resume(*pending, is_unknown, now()) || is_new;
+  const WallMillis since = pending->since, deadline = pending->deadline(duration);
+  if (condition == false || (condition == true && time_passes && now() >= deadline)) {
     watch.cancel(id);
     return condition == true ? std::optional{since} : std::nullopt;
   }
-  const bool is_unknown = !condition.has_value();
-  const bool has_changed = std::exchange(pending->is_unknown, is_unknown) != is_unknown || is_new;
   if (!has_changed && !time_passes) return std::nullopt;  // Its timer keeps running.
   if (has_changed) watch.has_changed_alerts = true;
   watch.stop_timer(id);
   if (is_unknown) return std::nullopt;
   // An old sample is part of a backlog, whose next samples get more time to arrive.
   const std::uint64_t age = context.wall - std::min(now(), context.wall);
-  const std::uint64_t left = since + duration - std::min(now(), since + duration);
+  const std::uint64_t left = deadline - std::min(now(), deadline);
   const std::uint64_t until_batch = watch.batch_due - std::min(watch.batch_due, context.uptime);
   watch.run_timer(id, std::max(std::min(duration, left + age), until_batch), context.uptime);
   return std::nullopt;

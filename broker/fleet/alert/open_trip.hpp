@@ -17,6 +17,9 @@ struct TripSample {
   std::optional<std::uint64_t> odometer_mm;
   bool is_odometer_current = false;  // If not, no distance is measured from this reading.
   WallMillis odometer_at = 0;
+  std::uint64_t odometer_source = 0;
+
+  OdometerReading reading() const { return {odometer_mm.value_or(0), at, odometer_source}; }
 };
 
 enum class TripEnd : std::uint8_t {
@@ -27,6 +30,7 @@ enum class TripEnd : std::uint8_t {
   requested,
   definition_changed,
   state_deleted,
+  rolled_back,
 };
 
 // Each returns false if the sample has changed nothing, as for a parked car whose position drifts.

@@ -27,6 +27,20 @@ const CompiledDefinition* find_successor(const std::vector<CompiledDefinition>& 
   return next != definitions.end() && next->applies_to(device) ? &*next : nullptr;
 }
 
+// An open alert survives a change of its definition unless `when` is false. One that is unknown, as
+// with a misspelt field, clears nothing. If `when` is unchanged, `clear` must hold as well.
+bool survives_edit(DefinitionStep& step, const OpenAlert& alert, const CompiledDefinition& next) {
+  if (alert.is_silence != next.is_silence_alert()) return false;
+  step.select(next);
+  if (next.value && step.reading.field(next.value_inputs.front()).at == 0) return false;
+  return step.test(next.on) != false || (alert.on_id == next.on_id && !clears_alert(step, false));
+}
+
+void pass_on_visit(AlertState& alerts, std::uint64_t retired, const CompiledDefinition& next) {
+  const auto visit = std::ranges::find(alerts.visits, retired, &ZoneVisit::definition);
+  if (visit != alerts.visits.end() && next.reads_position) visit->definition = next.id;
+}
+
 }  // namespace
 
 void close_watch(DeviceWatch& watch, BytesView device, WallMillis now) {
@@ -118,23 +132,16 @@ bool WatchStep::is_retired(std::uint64_t definition, const Bytes& name) const {
   return is_retired(definition) && std::ranges::count(context_.set.unloaded(), name) == 0;
 }
 
-// An open alert survives a change of its definition unless the new condition is false. One that is
-// unknown, as with a misspelt field, clears nothing.
 void WatchStep::retire_alerts(DefinitionStep& step) {
   for (OpenAlert& alert : watch_.alerts.open) {
     if (!is_retired(alert.definition, alert.name)) continue;
     watch_.has_changed_alerts = true;
     const auto* const next = find_successor(context_.set.alerts(), alert.name, context_.device);
-    if (next != nullptr && alert.is_silence == next->is_silence_alert()) {
-      step.select(*next);
-      const bool has_signal = !next->value || reading_.field(next->value_inputs.front()).at != 0;
-      if (has_signal && (!next->on || step.test(next->on) != false)) {
-        std::vector<ZoneVisit>& visits = watch_.alerts.visits;
-        const auto visit = std::ranges::find(visits, alert.definition, &ZoneVisit::definition);
-        if (visit != visits.end() && next->reads_position) visit->definition = next->id;
-        alert.definition = next->id;
-        continue;
-      }
+    if (next != nullptr && survives_edit(step, alert, *next)) {
+      pass_on_visit(watch_.alerts, alert.definition, *next);
+      alert.definition = next->id;
+      alert.on_id = next->on_id;
+      continue;
     }
     watch_.add_event(
         forced_clear_event(alert, context_.device, context_.wall, "definition_changed"));
@@ -162,21 +169,30 @@ void WatchStep::retire_trips(DefinitionStep& step) {
   }
 }
 
+// An unchanged `when` keeps the time that it has lasted. Another one counts from the last report.
 void WatchStep::resume_pending(DefinitionStep& step) {
   // By index, because resume_alert() appends to the list.
   for (std::size_t left = watch_.alerts.pending.size(); left != 0; --left) {
-    const PendingCondition& each = watch_.alerts.pending[left - 1];
+    PendingCondition& each = watch_.alerts.pending[left - 1];
     if (!is_retired(each.definition)) continue;
     const auto* const next = find_successor(context_.set.alerts(), each.alert, context_.device);
-    if (next != nullptr && !next->is_silence_alert())
+    if (next == nullptr || next->is_silence_alert() || watch_.find_pending(next->id) != nullptr ||
+        std::ranges::count(watch_.alerts.open, next->name, &OpenAlert::name) != 0)
+      continue;
+    if (each.on_id == next->on_id && next->for_ms != 0) {
+      pass_on_visit(watch_.alerts, each.definition, *next);
+      each.definition = next->id;
+      watch_.has_changed_alerts = true;
+    } else if (step.sample == nullptr) {
       resume_alert(step, std::max(each.since, step.select(*next)));
+    }
   }
 }
 
 void WatchStep::retire_definitions(DefinitionStep& step) {
   retire_alerts(step);
   retire_trips(step);
-  if (step.sample == nullptr) resume_pending(step);
+  resume_pending(step);
   const auto has_retired = [this](const auto& entry) { return is_retired(entry.definition); };
   AlertState& alerts = watch_.alerts;
   std::erase_if(watch_.timers, has_retired);

@@ -428,6 +428,77 @@ def test_an_edit_keeps_a_pending_condition(car):
     wait_until(lambda: car.listed("events", "event") == ["raised"], what="the alert")
 
 
+def test_an_edit_of_the_duration_keeps_the_time_that_has_passed(car):
+    car.define("alerts/fast", {"when": "speed > 50", "for": "10m"})
+    samples = car.go(60)
+    car.send(samples[:50])
+    car.define("alerts/fast", {"when": "speed > 50", "for": "9m"})
+    car.send(samples[50:])
+    assert car.listed("events", "at") == [(samples[0]["ts"] + 540) * 1000]
+
+
+@pytest.mark.parametrize(("limit", "events"), [(20, ["raised"]), (5, ["raised", "cleared"])])
+def test_only_an_edit_of_when_clears_an_alert_between_its_conditions(car, limit, events):
+    car.define("alerts/low", {"when": "fuel < 20", "clear": "fuel > 30"})
+    car.send(car.park(1, fuel=10) + car.park(1, fuel=25))
+    car.define("alerts/low", {"when": f"fuel < {limit}", "clear": "fuel > 40"})
+    car.send(car.park(1, fuel=25))
+    assert car.listed("events", "event") == events
+
+
+@pytest.mark.parametrize(("before", "after"), [(0, 0), (0, 2), (5, 0)])
+def test_an_edit_of_the_odometer_adds_no_distance(car, before, after):
+    car.define("trips/drive", BY_ODOMETER)
+    car.send(car.park(3) + car.go(before))
+    car.define("trips/drive", {**DRIVE, "odometer": "odo + 2000"})
+    car.send(car.park(after) + car.go(10))
+    car.expect_trips(car.driven)
+    assert not car.has_left_out()
+
+
+def test_a_null_result_suspends_a_duration(car):
+    car.define("alerts/fast", {"when": "speed > 50", "for": "5m"})
+    samples = car.go(10) + car.go(40, speed=None) + car.go(25)
+    car.send(samples)
+    assert car.listed("events", "at") == [(samples[0]["ts"] + 400 + 300) * 1000]
+
+
+@pytest.mark.parametrize("before", [0, 3], ids=["parked", "stopped"])
+def test_positions_that_precede_their_speeds_are_left_out(car, before):
+    car.send(car.park(3) + car.go(before) + car.park(2))
+    samples = car.go(5) + car.go(5, -150)
+    car.send(without(samples, "speed") + without(samples, "lat", "lon", "odo"))
+    left_out = car.node.get("/v1/devices/car/trips")["left_out"]
+    assert (left_out["from"], left_out["to"]) == (samples[0]["ts"] * 1000, car.now * 1000)
+
+
+@pytest.mark.parametrize("ahead", [1, 3])
+def test_a_late_stop_goes_on_after_a_gap_that_ends_with_a_null_speed(car, ahead):
+    car.send(car.park(3) + car.go(3))
+    late = car.go(10) + car.park(20, speed=None)
+    car.upload(car.park(ahead, speed=None) + late)
+    car.send(car.park(20, speed=None) + car.go(5))
+    car.expect_trips(1950, 750)
+
+
+@pytest.mark.parametrize("stop", [0, 35], ids=["short", "long"])
+def test_a_buffer_that_would_have_continued_a_recorded_trip_is_left_out(car, stop):
+    car.send(car.park(3) + car.go(4) + car.park(1))
+    late = car.park(stop) + car.go(39)
+    car.upload(car.go(1) + late)
+    car.expect_trips(600, 6000)
+    assert car.has_left_out() == (stop == 0)
+
+
+def test_the_earlier_time_of_a_recorded_event_is_left_out(car):
+    car.define("alerts/low", {"when": "fuel < 20"})
+    car.send(car.park(3, fuel=90))
+    late = car.park(10, fuel=10)
+    car.upload(car.park(1, fuel=10) + late)
+    assert car.listed("events", "at") == [car.now * 1000]
+    assert car.node.get("/v1/devices/car/events")["left_out"]["from"] == late[0]["ts"] * 1000
+
+
 def latitudes(node):
     return [lat for _, lat in node.get("/v1/devices/car/track")["geometry"]["coordinates"]]
 

@@ -116,6 +116,7 @@ class Car:
     def __init__(self):
         self.values, self.fix, self.last_fix = {}, None, None
         self.raised, self.due, self.held = {}, {}, {}
+        self.since = {}  # By alert: the start of its `for`.
         self.trip, self.place, self.was_cut = None, None, False
         self.events, self.trips = [], []
         # By alert: the time of its first result after the gap that is not null, and if it was open.
@@ -136,7 +137,8 @@ class Car:
     def raise_alert(self, alert, at):
         self.events.append((at, "raised", alert))
         self.raised[alert] = at
-        self.lasted.append((alert, self.due.pop(alert) - LASTS_MS, at))
+        self.lasted.append((alert, self.since[alert], at))
+        del self.due[alert]
 
     def joins(self, alert, at, gap_end):
         """A stretch that goes on after the gap raises its alert once."""
@@ -144,9 +146,9 @@ class Car:
         if any(name == alert and since <= resumed and gap_end <= to
                for name, since, to in self.lasted):
             return True
-        if self.due.get(alert, math.inf) > resumed + LASTS_MS:
+        if alert not in self.due or self.since[alert] > resumed:
             return False
-        self.due[alert], self.held[alert] = at, True
+        self.since[alert], self.due[alert], self.held[alert] = at - LASTS_MS, at, True
         return True
 
     def end_trip(self, reason):
@@ -179,11 +181,16 @@ class Car:
     def take(self, sample, zones):
         now = sample["at"]
         self.wait(sample)
+        for alert in self.due:
+            if self.held[alert] is None:  # The time of a null result does not count.
+                self.due[alert] += now - self.values["at"]
         self.values.update(sample)
         self.fix = self.fix_after(sample)
         self.last_fix = self.fix or self.last_fix
         self.travel(sample, self.fix if "lat" in sample else None)
         for alert, (when, clear, lasts) in self.conditions(zones).items():
+            if alert not in self.due:
+                self.since[alert] = now
             if when and alert not in self.raised and self.due.setdefault(alert, now + lasts) <= now:
                 self.raise_alert(alert, now)
             if when is False:
