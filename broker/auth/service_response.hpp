@@ -13,13 +13,13 @@
 namespace naru::broker {
 
 enum class BodyVerdict : std::uint8_t {
-  approval,
+  no_denial,
   denial,
-  unknown,  // Truncated, malformed, or in no known form.
+  unknown,  // A truncated JSON object, whose missing part may hold a denial.
 };
 
 // `is_truncated`: `body` is only the start of the response's body.
-// deploy/guide/access-reference.md lists the forms.
+// deploy/guide/access-reference.md lists the forms of a denial.
 BodyVerdict read_body_verdict(BytesView body, bool is_truncated);
 
 }  // namespace naru::broker

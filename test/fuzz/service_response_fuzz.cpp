@@ -20,7 +20,7 @@ using naru::broker::BodyVerdict, naru::broker::read_body_verdict;
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const naru::Bytes body{reinterpret_cast<const char*>(data), size};
   const BodyVerdict verdict = read_body_verdict(body, false);
-  NARU_CHECK(read_body_verdict(body, true) == BodyVerdict::unknown);
+  NARU_CHECK(verdict != BodyVerdict::unknown);
   if (verdict == BodyVerdict::denial && body.starts_with('{')) check_denying_object(body);
   NARU_CHECK(read_body_verdict(R"({"result":"deny","a":)" + body + "}", false) ==
              BodyVerdict::denial);

@@ -19,11 +19,8 @@ AccessAnswer answer_of(HttpAnswer said) {
   if (said.status == deny) return {false};
   if (said.status == allow) {
     const BodyVerdict verdict = read_body_verdict(said.body, said.is_truncated);
-    if (verdict != BodyVerdict::unknown) return {verdict == BodyVerdict::approval};
-    if (!said.is_truncated)
-      return {false,
-              "the body of the response neither allows nor denies; to allow, send an empty body"};
-    return {false, "the response is larger than " +
+    if (verdict != BodyVerdict::unknown) return {verdict == BodyVerdict::no_denial};
+    return {false, "the JSON response is larger than " +
                        std::to_string(HttpAnswer::body_bytes_max >> 10) + " KiB"};
   }
   if (said.status == 0) return {false, std::move(said.fault)};

@@ -20,22 +20,20 @@ TEST_CASE("An explicit denial in a response body denies", "[auth]") {
   }
 }
 
-TEST_CASE("An empty or approving response body allows", "[auth]") {
+TEST_CASE("Any other response body does not deny", "[auth]") {
   for (const BytesView body :
-       {"", " ", "{}", "OK", "true", "allow administrator", R"({"result":"allow"})",
+       {"", " ", "{}", "{", "OK", "true", "allow administrator", "denying", R"({"result":"allow"})",
         R"({"result":"ok"})", R"({"result":{"error":null}})", R"({"ok":true,"error":""})",
         R"({"result":"allow","is_superuser":false,"acl":[{"permission":"deny"}]})",
         R"({"user":{"result":"deny"}})"}) {
     CAPTURE(body);
-    CHECK(read_body_verdict(body, false) == BodyVerdict::approval);
+    CHECK(read_body_verdict(body, false) == BodyVerdict::no_denial);
   }
 }
 
-TEST_CASE("A truncated or unreadable response body has no verdict", "[auth]") {
-  CHECK(read_body_verdict("{", false) == BodyVerdict::unknown);
-  CHECK(read_body_verdict("denying", false) == BodyVerdict::unknown);
+TEST_CASE("A truncated JSON object has no verdict", "[auth]") {
   CHECK(read_body_verdict(R"({"result":"allow","a":")", true) == BodyVerdict::unknown);
-  CHECK(read_body_verdict("<html>", true) == BodyVerdict::unknown);
+  CHECK(read_body_verdict("<html>", true) == BodyVerdict::no_denial);
 }
 
 }  // namespace naru::broker::service_response_test

@@ -72,13 +72,13 @@ def test_the_service_decides_who_comes_in(gated, service, join, dial, version):
 
 
 DENIALS = [b'{"result":"deny"}', b'{"result":"ignore"}', b'{"result":{"error":"not_allowed"}}',
-           b'{"Ok":false,"Error":"no"}', b"deny", b'{"error":"no"}', b'{"success":false}',
+           b'{"Ok":false,"Error":"no"}', b"deny", b'{"success":false}', b'{"status":"denied"}',
+           b'{"result":{"allow":false}}', b'{"isAuthenticated":false}',
            b'{"result":"ok","topics":[{"topic":"a","qos":128}]}',
            b'{"note":"' + b"x" * 100_000 + b'","result":"deny"}']
-NO_DENIALS = [b"", b"OK", b'{"result":"allow","note":"deny"}', b"allow management\n", b'"ok"',
-              b'{"Ok":true,"Error":""}', b'{"result":"ok","topics":[{"qos":1}]}', b'{"id":7}']
-UNREADABLE = [b"wrong password", b'{"result":"error"}', b'{"ok":0}', b'{"ok":null}', b'{"ok":fal',
-              b"[false]", b"<p>Log in", b"<p>" + b"x" * 300_000]
+NO_DENIALS = [b"", b"OK", b'{"result":"allow","note":"deny"}', b"<p>" + b"x" * 300_000,
+              b"null", b"Welcome", b'{"result":"ok","topics":[{"qos":1}]}',
+              b'{"result":{"allow":true}}', b'{"isAuthenticated":true,"is_superuser":false}']
 
 
 def test_a_denial_in_the_body_rejects_the_client(gated, service, dial, unique):
@@ -98,18 +98,11 @@ def test_a_denial_in_the_body_denies_a_topic(ruled, service, join, unique):
         assert client.subscribe(unique()) == (NOT_AUTHORIZED if body in DENIALS else 0)
 
 
-def test_an_unreadable_body_is_a_failure(gated, service, dial, unique) -> None:
-    broker = gated()
-    for service.body in UNREADABLE:
-        dial(broker).connect(unique(), unavailable(V5), username="a", password="b")
-    explained(broker, "neither allows nor denies")
-
-
 def test_a_json_body_that_is_too_large_to_read_is_a_failure(gated, service, dial):
     service.body = b'{"note":"' + b"x" * 300_000 + b'","result":"deny"}'
     broker = gated()
     dial(broker).connect("c", unavailable(V5), username="a", password="b")
-    explained(broker, "auth_http_url failed: the response is larger than 256 KiB")
+    explained(broker, "auth_http_url failed: the JSON response is larger than 256 KiB")
 
 
 @pytest.mark.parametrize("status", [201, 204, 301, 302, 400, 401, 404, 500, 503])
