@@ -191,6 +191,11 @@ std::size_t edit_distance(std::string_view a, std::string_view b, std::size_t en
   return last[b.size()];
 }
 
+bool is_url_with_credentials(const OptionSpec& spec, const OptionValue& value) {
+  const auto* const text = std::get_if<std::string>(&value);
+  return text != nullptr && spec.key.ends_with("_url") && text->find('@') != std::string::npos;
+}
+
 }  // namespace
 
 std::string_view trim(std::string_view text) {
@@ -219,7 +224,7 @@ Result<OptionValue> parse_option(const OptionSpec& spec, std::string_view text) 
 }
 
 std::string format_option(const OptionSpec& spec, const OptionValue& value) {
-  if (spec.secret) return "(hidden)";
+  if (spec.secret || is_url_with_credentials(spec, value)) return "(hidden)";
   if (const bool* const flag = std::get_if<bool>(&value)) return *flag ? "true" : "false";
   if (const auto* const text = std::get_if<std::string>(&value)) return *text;
   const std::int64_t number = std::get<std::int64_t>(value);
