@@ -199,6 +199,9 @@ std::optional<Bytes> plain_msgpack(BytesView packed, ExactNumbers& exact_numbers
   return plain;
 }
 
+// The content of these CBOR tags is the index of an earlier string or shared value.
+bool is_reference_tag(std::uint64_t tag) { return tag == 25 || tag == 29; }
+
 // The same without what the decoder refuses and JSON has no word for: other tags are left
 // out, and undefined is null; what read_exact_cbor_number() reads goes to `exact_numbers`.
 // Nothing: a string that comes in chunks is itself a chunk of one (RFC
@@ -229,6 +232,7 @@ std::optional<Bytes> plain_cbor(BytesView cbor, ExactNumbers& exact_numbers) {
       if (info > 27 || size > cbor.size()) break;  // The decoder will say so.
       value = big_endian_value(cbor.substr(1, size - 1));
     }
+    if (kind == tag && is_reference_tag(value)) return std::nullopt;
     if (is_string && value > cbor.size() - size) break;
     if (is_string) size += static_cast<std::size_t>(value);
     if ((kind == array || kind == map) &&

@@ -147,6 +147,9 @@ Rule::Outcome Rule::make(const DecodedPayload& decoded, Scope& scope) const {
     return make_parts_by_key(scope, outcome.payload ? BytesView{*outcome.payload} : message.payload,
                              *each_key);
   if (!split.empty()) return make_parts(scope, std::move(outcome));
+  // The lane would reject only the converted payload, which a redrive cannot decode.
+  if (is_state && outcome.payload && !starts_like_object(*outcome.payload))
+    return dead(message, StreamNote::wrong_type, "the payload is not a JSON object");
   if (report.adds_members()) {
     if (!outcome.payload) outcome.payload = message.payload;
     if (starts_like_object(*outcome.payload)) report.add_members(scope, *outcome.payload);
