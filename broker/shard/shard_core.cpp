@@ -46,7 +46,10 @@ void append_to_stream(LaneShard& lanes, LaneFleet& fleet, hop::StreamAppend& rec
   UnitDraft unit{lanes.context().units};
   if (!record.report_note.empty()) {
     hop::StreamAppend report = take_report(record);
-    if (!fleet.on_report(report, unit)) record.reply = half_of(record.reply);
+    // The sender's newer reports wait behind a refused record, so no guard may rely on this one.
+    const bool is_refused = record.reply.number != 0 && !lanes.context().room.streams;
+    if (is_refused) fleet.states().refuse_for_full_disk(report);
+    if (is_refused || !fleet.on_report(report, unit)) record.reply = half_of(record.reply);
   }
   lanes.streams().on(record, unit);
 }
@@ -125,6 +128,10 @@ void ShardCore::set_room(DiskRoom room, bool low_memory) {
   settings_.low_memory = low_memory;
   if (low_memory) room.streams = room.sessions = false;
   lanes_.set_room(room);
+  publisher_->set_room(room, [this](const Route& route) {
+    return lanes_.context().decides(route.place) &&
+           lanes_.lane(route.place).find_session(route.owner) == nullptr;
+  });
   front_->disconnector().set_disk_space(room == DiskRoom{});
 }
 

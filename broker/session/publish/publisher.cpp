@@ -59,6 +59,14 @@ std::uint8_t delivery_options(const ShardSettings& settings, const MessageView& 
   return static_cast<std::uint8_t>(qos | (retain ? retain_flag : 0));
 }
 
+// Returns true if the sender still has the message, and learns of a failure. A persistent session
+// would repeat only its PUBREL.
+bool can_be_resent(const MessageView& view, const Route& from, const Waiter& waiter) {
+  if (waiter.kind == Waiter::Kind::completion) return from.kind == Route::Kind::connection;
+  return view.qos != 0 &&
+         (waiter.kind == Waiter::Kind::connection || waiter.kind == Waiter::Kind::request);
+}
+
 }  // namespace
 
 Publisher::Publisher(const ShardSettings& settings, const RouteTable& routes, const RuleSet& rules,
@@ -289,6 +297,31 @@ void Publisher::begin_turn(StoreMillis now) {
   router_->on_time(now);
 }
 
+bool Publisher::refuse_for_full_disk(const MessageView& view, const Route& from) {
+  const auto is_queued_here = [&](const Route& route) {
+    const bool is_own = (route.options & no_local) != 0 && route.same_owner(from);
+    return route.kind == Route::Kind::session && route.is_queued() && !is_own &&
+           member_of(settings_.leader_of(route.place)) == settings_.cluster.member &&
+           !has_ended_(route);
+  };
+  std::vector<std::size_t> places;
+  for (const Route& route : matches_.routes) {
+    if (route.kind == Route::Kind::rule && std::ranges::count(places, route.owner) == 0)
+      places.push_back(static_cast<std::size_t>(route.owner));
+  }
+  const RuleEngine::Preview preview = rules_.preview(places, view);
+  const bool lacks_session_space =
+      !room_.sessions && (preview.has_local_report || (view.retain && !view.payload.empty()) ||
+                          std::ranges::any_of(matches_.routes, is_queued_here));
+  if (!lacks_session_space && (room_.streams || !preview.has_local_record)) return false;
+  ++counters_.refused_disk_full;
+  for (hop::StreamAppend& notice : preview.notices) {
+    const Place leader = settings_.leader_of(notice.lane);
+    if (leader != nowhere) output_.hops[leader].emplace_back(std::move(notice));
+  }
+  return true;
+}
+
 Publisher::Outcome Publisher::publish(const MessageView& view, const TopicClass& topic,
                                       MessageRef kept, const Route& from, Attempt attempt,
                                       const Waiter& waiter, LiveSink& live) {
@@ -298,6 +331,9 @@ Publisher::Outcome Publisher::publish(const MessageView& view, const TopicClass&
   const bool matched = !matches_.routes.empty() || command_reply_ || topic.is_appended();
   if (!matched) ++counters_.no_match;
   if (attempt == Attempt::repeat) router_->on_repeat(view, matches_);
+  // A command's reply and a device's request are left to their lanes, which have more space.
+  const bool is_full = room_ != DiskRoom{} && !topic.is_always_stored() &&
+                       can_be_resent(view, from, waiter) && refuse_for_full_disk(view, from);
   const bool overtakes = view.qos != 0 && open_.has_missed({from.place, from.owner});
   if (overtakes) {
     // An outbox repeats only what is stored, so clean sessions get its message now or never.
@@ -311,7 +347,7 @@ Publisher::Outcome Publisher::publish(const MessageView& view, const TopicClass&
     if (is_live && view.qos != 0 && node != settings_.cluster.member)
       missed_live_.note(node, view.topic);
   }
-  const bool is_refused = !router_->take_lanes(view, attempt, matches_);
+  const bool is_refused = is_full || !router_->take_lanes(view, attempt, matches_);
   if (is_refused) matches_.routes.clear();
   if (is_refused || overtakes) {  // No stored part may go out, or each retry would repeat it.
     appended_ = nullptr;

@@ -10,6 +10,7 @@
 // Bounded by: the publishes that wait for a commit, which back-pressure bounds.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 
@@ -74,6 +75,12 @@ class Publisher {
     router_->use_spool(spool);
     open_.use_failures(failed);
   }
+  // A publish that this node has no space for is refused as a whole. `has_ended` returns true for
+  // a route that is known to have outlived its session.
+  void set_room(DiskRoom room, std::function<bool(const Route&)> has_ended) {
+    room_ = room;
+    has_ended_ = std::move(has_ended);
+  }
   bool can_send(const SpooledHop& hop) const {
     return router_->can_send(hop);
   }  // All its lanes have a leader.
@@ -119,6 +126,9 @@ class Publisher {
   using Open = OpenPublish;
   void match(BytesView topic);  // Into matches_.
   void merge_owners();
+  // Returns true if this node would refuse a stored part of the matched publish. It then counts the
+  // refusal and makes the state that the message was for unfit for guards.
+  bool refuse_for_full_disk(const storage::MessageView& view, const Route& from);
   // Passes a message on to other shards, and returns true if hand_on() has more to send.
   bool send_live(const storage::MessageView& view, Attempt attempt, bool retains);
   bool hand_on(const storage::MessageView& view, storage::MessageRef kept, const Route& from,
@@ -143,6 +153,8 @@ class Publisher {
   RetainedWatch& watch_;
   RuleEngine rules_;
   const Gate* gate_ = nullptr;
+  DiskRoom room_;
+  std::function<bool(const Route&)> has_ended_;
   TurnBudget budget_;
   Matches matches_;
   std::vector<std::vector<std::uint32_t>> merged_ids_;  // By place in matches_, where merged.

@@ -210,6 +210,36 @@ std::span<hop::StreamAppend> RuleEngine::report_discarded(std::span<const std::s
   return finish();
 }
 
+RuleEngine::Preview RuleEngine::preview(std::span<const std::size_t> places,
+                                        const MessageView& received) {
+  appends_.clear();
+  Preview result;
+  MessageView view = received;
+  view.expires_in = seconds_left(view, store_now_);
+  const std::size_t grown_bytes = cost_.grown_bytes;
+  const auto add = [&](std::size_t place, const Rule::Outcome& part) {
+    const Rule& rule = rules_[place];
+    const bool is_for_state = rule.stream == state_stream;
+    const bool is_report = is_for_state && part.is_taken && !is_dead(part.note);
+    const Place leader = settings_.leader_of(cluster::lane_of(part.key));
+    if (part.is_taken && !is_disabled(place) && member_of(leader) == settings_.cluster.member)
+      (is_report ? result.has_local_report : result.has_local_record) = true;
+    if (!is_for_state || !(part.is_taken || part.is_skipped)) return;
+    appends_.push_back(
+        notice_of_unmerged(rule.name, is_report ? part.key : rule.device_of(view, table_at(place)),
+                           received, Repeat::none));
+  };
+  for (const std::size_t place : places) {
+    if (rules_[place].name.empty()) continue;
+    const Rule::Outcome outcome = judge(rules_[place], view, table_at(place));
+    add(place, outcome);
+    for (const Rule::Outcome& other : outcome.others) add(place, other);
+  }
+  cost_.grown_bytes = grown_bytes;  // Nothing is kept.
+  result.notices = finish();
+  return result;
+}
+
 std::span<hop::StreamAppend> RuleEngine::finish() {
   if (!settings_.cluster.supports(Feature::report_evidence))
     rewrite_reports(appends_, settings_.cluster.format_version);

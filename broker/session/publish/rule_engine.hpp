@@ -48,6 +48,13 @@ class RuleEngine {
   std::span<hop::StreamAppend> report_discarded(std::span<const std::size_t> places,
                                                 const TopicClass& topic,
                                                 const storage::MessageView& received);
+  struct Preview {
+    bool has_local_record = false;           // For a stream, in a lane that this node leads.
+    bool has_local_report = false;           // For a state, in such a lane.
+    std::span<hop::StreamAppend> notices{};  // Of unmerged reports, in case the message is refused.
+  };
+  // Returns what ask_all() would store. Counts only the cost.
+  Preview preview(std::span<const std::size_t> places, const storage::MessageView& received);
   // Returns the cost since the last call.
   RuleCost take_cost() { return std::exchange(cost_, {}); }
 
