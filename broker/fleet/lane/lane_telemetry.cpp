@@ -36,6 +36,16 @@ WallMillis end_of_loss(const ReportHead& head) {
   return has_one_time ? head.evidence.measured_at : 0;
 }
 
+// Returns true if the report has values that would lose to stored ones only because of its clock.
+bool is_hidden_by_clock_reset(const Report& report, const StateSection& reported) {
+  const Report::Sample& newest = report.samples.back();
+  return is_clock_reset(newest.measured_at(), reported) &&
+         std::ranges::any_of(newest.update.reported, [&](const StateLeaf& value) {
+           const StateLeaf* const stored = reported.find(value.path);
+           return stored != nullptr && stored->at >= year_2010;
+         });
+}
+
 }  // namespace
 
 bool LaneTelemetry::try_log(const hop::StreamAppend& report, const ReportHead& head,
@@ -137,6 +147,8 @@ LaneTelemetry::MergeResult LaneTelemetry::merge(const hop::StreamAppend& append,
   if (message.is_will()) date_will(*report, draft.state.reported);
   for (const Report::Sample& each : report->samples)
     states_.fitness().note_clock(append.key, each.update.evidence);
+  if (is_hidden_by_clock_reset(*report, draft.state.reported))
+    return {Merged::refused, "the report's time fell back to before 2010; set the device's clock"};
   const bool is_cut = report->keep_affordable(draft.state.reported);
   if (is_cut) {
     ++context_.counters.unmerged_reports;
