@@ -26,7 +26,7 @@ from .commands import Commands, make_reply
 from .confirmation import Confirmer, is_answer
 from .readings import Backlog, dated_payload
 from .settings import Settings, split_address
-from .store import Message, Store
+from .store import DROP_NOTICE, Message, Store
 
 KEEP_ALIVE_SECONDS = 30
 RETRY_SECONDS = 5
@@ -51,7 +51,7 @@ class Sender(abc.ABC):
         """Deletes what the broker has acknowledged. Returns True if nothing is in flight."""
         codes = self._client.reason_codes
         answered = {key: self._in_flight.pop(key) for key in list(self._in_flight) if key in codes}
-        if done := [each for key, each in answered.items() if self._is_done(key)]:
+        if done := [each for key, each in answered.items() if self._is_done(key, each)]:
             self._remove(done)
         return not self._in_flight
 
@@ -68,10 +68,11 @@ class Sender(abc.ABC):
             if (room := room - len(message.payload)) <= 0:
                 break
 
-    def _is_done(self, packet_id: int) -> bool:
+    def _is_done(self, packet_id: int, message: Message) -> bool:
         code = self._client.reason_codes.pop(packet_id)
         if code == TOO_LARGE_CODE:
-            log.error("a message is dropped, because it is too large for the broker")
+            if message.payload != DROP_NOTICE:
+                log.error("a message is dropped, because it is too large for the broker")
         elif code >= FIRST_FAILURE_CODE:
             if time.monotonic() >= self._paused_until:
                 log.warning("the broker rejects a message with reason code %#x; it is kept", code)
@@ -127,9 +128,9 @@ class ReadingSender(Sender):
         age = self._clock.state_age(backlog.taken_ms(message), is_live)
         age += backlog.state_date(message)
         properties = make_properties(PacketTypes.PUBLISH, UserProperty=age)
-        if not self._client.fits(topic, payload, properties):
+        if payload == DROP_NOTICE or not self._client.fits(topic, payload, properties):
             # The broker rejects this notice, and its guards distrust the older values.
-            payload = ""
+            payload = DROP_NOTICE
             properties = make_properties(PacketTypes.PUBLISH, UserProperty=("naru-dropped", "1"))
         return self._client.publish(topic, payload, 1, properties=properties).mid
 

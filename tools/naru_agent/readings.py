@@ -19,7 +19,7 @@ from typing import Any, NamedTuple
 
 from . import clock
 from .settings import Settings
-from .store import TIME_FIELD, Message, Store
+from .store import DROP_NOTICE, TIME_FIELD, Message, Store
 
 LINE_BYTES = 65536
 CLIENTS_MAX = 32
@@ -81,6 +81,8 @@ class Backlog:
 
     def has_reading(self, until_ms: int) -> bool:
         """Returns True if a reading waits that was taken up to that uptime."""
+        if self._store.lacks_notice:
+            return True
         sent = self.sent_live
         oldest = set(self._store.oldest(True, len(sent) + 1)) - sent
         return any(one.boot_id != clock.BOOT_ID or one.uptime_ms <= until_ms for one in oldest)
@@ -88,6 +90,8 @@ class Backlog:
 
 def dated_payload(reading: Message) -> str:
     """A clock that is synchronized later in the same boot dates the earlier readings too."""
+    if reading.payload == DROP_NOTICE:
+        return DROP_NOTICE
     now, age, fields = clock.trusted_time_ms(), age_ms(reading), json.loads(reading.payload)
     time_ms = reading.time_ms or (now - age if now and age is not None else None)
     if time_ms is None or TIME_FIELD in fields:
@@ -106,9 +110,11 @@ def take_line(store: Store, line: bytes) -> str:
             raise ValueError(f"a reading can have {LINE_BYTES} bytes")
         text = line.decode("utf-8-sig").strip()
         if not isinstance(json.loads(text, parse_constant=refuse_constant), dict):
-            return "error: a reading must be a JSON object"
+            raise ValueError("a reading must be a JSON object")
         store.queue_reading(text)
-    except (ValueError, RecursionError, sqlite3.Error) as error:
+    except (ValueError, RecursionError, OSError, sqlite3.Error) as error:
+        if line.strip():
+            store.note_refusal()
         return f"error: {error}"
     return "ok"
 

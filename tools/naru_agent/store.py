@@ -1,9 +1,14 @@
 """What must survive a power cut: the commands that have begun, and the unacknowledged messages.
 
 Each method is one transaction, which is synced when it returns. Any thread.
+
+Even a deletion needs space. So the database and its log keep a reserve inside their files, where
+no other program can take it. Readings leave half of it to commands and drop notices.
 """
 
+import contextlib
 import dataclasses
+import shutil
 import sqlite3
 import threading
 from pathlib import Path
@@ -13,10 +18,13 @@ from . import clock
 RUNS_KEPT = 10_000
 TIME_FIELD = "measured_at"
 MESSAGE_OVERHEAD = 128  # About what a row needs beside its payload.
+RESERVE_BYTES = 1 << 20  # More than the log needs between two checkpoints.
+DROP_NOTICE = ""  # The payload that stands for refused readings.
 SCHEMA = """
 PRAGMA locking_mode = EXCLUSIVE;
 PRAGMA journal_mode = WAL;
 PRAGMA synchronous = FULL;
+PRAGMA wal_autocheckpoint = 128;
 CREATE TABLE IF NOT EXISTS runs (
     expires_at INTEGER, id TEXT, reply TEXT, PRIMARY KEY (expires_at, id));
 CREATE TABLE IF NOT EXISTS outbox (
@@ -45,9 +53,27 @@ class Store:
         path.touch(0o600)
         self._db = sqlite3.connect(path, check_same_thread=False)
         self._db.executescript(SCHEMA)
+        self._path = path
+        self._fill_reserve()
+        self.lacks_notice = False  # Set from a refusal until its drop notice is stored.
         self._free_bytes = readings_bytes
         for (payload,) in self._db.execute("SELECT payload FROM outbox WHERE command_id IS NULL"):
             self._free_bytes -= size_of(payload)
+
+    def _fill_reserve(self) -> bool:
+        """Returns False if the disk is too full. SQLite keeps the pages of a dropped table."""
+        if shutil.disk_usage(self._path).free < 4 * RESERVE_BYTES:
+            return False
+        self._db.executescript(
+            f"CREATE TABLE IF NOT EXISTS reserve AS SELECT zeroblob({RESERVE_BYTES});"
+            "DROP TABLE reserve; PRAGMA wal_checkpoint;"
+        )
+        return True
+
+    def _keep_reserve(self) -> bool:
+        query = "SELECT freelist_count * page_size FROM pragma_freelist_count, pragma_page_size"
+        [(unused,)] = self._db.execute(query)
+        return unused >= RESERVE_BYTES // 2 or self._fill_reserve()
 
     def _queue(self, command_id: str | None, payload: str) -> None:
         row = command_id, payload, clock.BOOT_ID, clock.uptime_ms(), clock.trusted_time_ms()
@@ -58,9 +84,26 @@ class Store:
         with self._lock:
             if size_of(payload) > self._free_bytes:
                 raise ValueError("the queue of readings is full; see readings_bytes")
+            if not self._keep_reserve():
+                raise ValueError(f"the disk of {self._path} is full")
+            if self.lacks_notice:
+                self._queue_notice()
             with self._db:
                 self._queue(None, payload)
             self._free_bytes -= size_of(payload)
+
+    def note_refusal(self) -> None:
+        """No guard may rely on the values that a refused reading would have replaced."""
+        with self._lock, contextlib.suppress(sqlite3.Error):
+            self.lacks_notice = True
+            self._queue_notice()
+
+    def _queue_notice(self) -> None:
+        query = "SELECT payload FROM outbox WHERE (command_id IS NULL) = 1 ORDER BY number DESC"
+        with self._db:
+            if self._db.execute(f"{query} LIMIT 1").fetchall() != [(DROP_NOTICE,)]:
+                self._queue(None, DROP_NOTICE)
+        self.lacks_notice = False
 
     def queue_reply(self, command_id: str, reply: str) -> None:
         with self._lock, self._db:
@@ -106,6 +149,7 @@ class Store:
 
     def begin_run(self, run: RunName, reply: str) -> None:
         with self._lock, self._db:
+            self._keep_reserve()
             self._db.execute("INSERT INTO runs VALUES (?, ?, NULL)", run)
             self._db.execute(
                 "DELETE FROM runs WHERE rowid IN"
@@ -123,4 +167,4 @@ class Store:
 
 
 def size_of(payload: str) -> int:
-    return len(payload.encode()) + MESSAGE_OVERHEAD
+    return 0 if payload == DROP_NOTICE else len(payload.encode()) + MESSAGE_OVERHEAD

@@ -10,6 +10,7 @@ import socket
 import sqlite3
 import subprocess
 import time
+import types
 
 import pytest
 from certificates import Authority, openssl
@@ -18,6 +19,7 @@ from command_devices import report
 from mobile_link import MobileLink
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, Server, let_pass, wait_until
 from raw_mqtt import V5, Kind
+from small_disk import SmallDisk
 from stepped_clock import SteppedClock
 from stored_reports import stored_numbers
 
@@ -438,3 +440,29 @@ def test_a_guarded_command_crosses_a_slow_link_while_readings_flow(centre, agent
         link.delay = 1.1
         send(centre, "note", guard=STOPPED)
         wait_until(lambda: agent.take('{"n": 1}') or let_pass(0.4) or agent.runs(), 30, "the run")
+
+
+@pytest.mark.parametrize("more", ["NaN", "1" * 500], ids=["invalid", "queue full"])
+def test_a_refused_reading_fails_guards(centre, agent, more):
+    report(centre, "car", speed=0)
+    agent.start(1, readings_bytes=500)
+    assert agent.send(f'{{"speed": 80, "more": {more}}}\n' * 3).returncode == 1
+    agent.start(centre.port)
+    assert outcome(centre, send(centre, "note", guard=STOPPED))[0] == "rejected"
+    assert centre.counter("unmerged_reports") == 1
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="mounts a file system")
+def test_a_full_disk_stops_neither_the_backlog_nor_commands(own_broker, agent):
+    (card := agent.directory / "card").mkdir()
+    with contextlib.closing(SmallDisk(types.SimpleNamespace(data=card))) as disk:
+        agent.start(1, store="card/db")
+        agent.take('{"n": 0}')
+        disk.fill(100)
+        lines = [json.dumps({"n": n, "text": "x" * 8000}) for n in range(1, 150)]
+        refused = agent.send("\n".join(lines)).stderr.count("is full")
+        assert refused > 0
+        agent.start(own_broker.port, store="card/db")
+        assert outcome(own_broker, send(own_broker, "note"))[0] == "succeeded"
+        wait_until(lambda: set(stored_numbers(own_broker)) == set(range(150 - refused)), 60)
+        agent.take('{"n": 150}')
