@@ -1,10 +1,13 @@
 // broker/api/devices/unknown_names.cpp
 #include "broker/api/devices/unknown_names.hpp"
 
+#include <map>
+
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/fleet_calls.hpp"
 #include "broker/fleet/device/device_pattern.hpp"
+#include "broker/fleet/device/device_state.hpp"
 #include "broker/fleet/device/path_text.hpp"
 #include "broker/fleet/device/state_expression.hpp"
 #include "broker/rules/functions.hpp"
@@ -18,6 +21,10 @@ namespace {
 using Node = Expression::Node;
 using Op = Expression::Op;
 
+Bytes source_of_node(BytesView source, const Node& node) {
+  return Bytes{source.substr(node.begin, node.end - node.begin)};
+}
+
 // What a condition expects some device to have.
 class Expected {
  public:
@@ -28,15 +35,26 @@ class Expected {
     std::set<std::size_t> names;  // The places of those that it reads.
   };
 
+  // `a = 1`, `a < 1` and `a in (1, 2)` all need a device whose `a` is a number.
+  struct Compared {
+    std::size_t field = 0;
+    std::set<Value::Kind> types{};
+    Bytes text{};
+  };
+
   explicit Expected(const Bytes& condition_text) {
     const Expression condition = parse_state_expression(condition_text, fields_).value();
-    add_excluded(condition_text, condition.root(), false);
+    add_expectations(condition_text, condition.root(), false);
   }
 
   std::size_t names() const { return fields_.paths().size() + fields_.tags().size(); }
-  std::size_t places() const { return names() + excluded_.size(); }
+  std::size_t first_compared() const { return names() + excluded_.size(); }
+  std::size_t places() const { return first_compared() + compared_.size(); }
   bool is_field(std::size_t name) const { return name < fields_.paths().size(); }
   const std::vector<Excluded>& excluded() const { return excluded_; }
+  const std::vector<Compared>& compared() const { return compared_; }
+  // Returns the mistakes that do not depend on any device.
+  const std::vector<Bytes>& slips() const { return slips_; }
 
   // Returns "the field 'a'" or "the tag 'b'".
   Bytes describe(std::size_t name) const {
@@ -66,9 +84,18 @@ class Expected {
       DeviceScope scope{device, {.tags_row = tags_row}, std::nullopt};
       if (scope.test(excluded_[i].test, values).value_or(false)) places.insert(names() + i);
     }
+    for (std::size_t i = 0; i < compared_.size(); ++i) {
+      if (places.contains(first_compared() + i)) continue;
+      if (compared_[i].types.contains(type_of(value_of(values[compared_[i].field], texts))))
+        places.insert(first_compared() + i);
+    }
   }
 
  private:
+  static Value::Kind type_of(const Value& value) {
+    return value.is_number() ? Value::Kind::real : value.kind;
+  }
+
   static bool is_text(const Node& node) {
     return node.op == Op::constant && node.value.kind == Value::Kind::text;
   }
@@ -93,26 +120,71 @@ class Expected {
   }
 
   // NOLINTNEXTLINE(misc-no-recursion): bounded by expression_nodes_max.
-  void add_excluded(BytesView source, const Node& node, bool is_negated) {
+  void add_expectations(BytesView source, const Node& node, bool is_negated) {
     for (const Node& operand : node.operands)
-      add_excluded(source, operand, is_negated != (node.op == Op::no));
+      add_expectations(source, operand, is_negated != (node.op == Op::no));
+    if (node.op == Op::no || node.op == Op::both || node.op == Op::either)
+      add_logic(source, node, is_negated != (node.op == Op::no));
+    if (node.op == Op::either) check_alternatives(source, node);
     const bool is_match = node.op == Op::equal || node.op == Op::in || node.op == Op::like;
     const bool excludes = is_negated ? is_match : node.op == Op::unequal;
+    const bool is_order = node.op == Op::below || node.op == Op::at_most || node.op == Op::above ||
+                          node.op == Op::at_least;
+    if (!excludes && (is_match || is_order || node.op == Op::unequal)) add_compared(source, node);
     if (!excludes || node.reads_zone) return;
     for (const Node& right : std::span{node.operands}.subspan(1))
       add_test(source, node.operands.front(), node.op == Op::like ? Op::like : Op::equal, right);
   }
 
+  void add_logic(BytesView source, const Node& node, bool is_negated) {
+    for (const Node& part : node.operands) {
+      if (is_negated && part.op == Op::call && !part.reads_zone)
+        add_excluded(source, part, source_of_node(source, part));
+      if (is_text(part) || (part.op == Op::constant && part.value.is_number()))
+        slips_.push_back(source_of_node(source, part) +
+                         " is not a condition; list several values with `in (...)`");
+    }
+  }
+
+  // Every value satisfies `a != 1 or a != 2`.
+  void check_alternatives(BytesView source, const Node& node) {
+    std::map<Bytes, Bytes> first_values;
+    for (const Node& part : node.operands) {
+      if (part.op != Op::unequal || part.operands.back().op != Op::constant) continue;
+      const Bytes left = source_of_node(source, part.operands.front());
+      const Bytes right = source_of_node(source, part.operands.back());
+      if (first_values.try_emplace(left, right).first->second == right) continue;
+      slips_.push_back(left +
+                       " always differs from one of two values; join the comparisons with `and`");
+      return;
+    }
+  }
+
+  void add_compared(BytesView source, const Node& node) {
+    const auto field = std::ranges::find(node.operands, Op::field, &Node::op);
+    if (field == node.operands.end()) return;
+    Compared comparison{.field = field->place, .text = source_of_node(source, node)};
+    for (const Node& other : node.operands) {
+      if (&other == &*field) continue;
+      if (other.op != Op::constant || is_blank(other)) return;
+      comparison.types.insert(type_of(other.value));
+    }
+    compared_.push_back(std::move(comparison));
+  }
+
   void add_test(BytesView source, const Node& left, Op op, const Node& right) {
     if (is_blank(left) || is_blank(right)) return;
-    Bytes text{source.substr(left.begin, left.end - left.begin)};
-    text.append(op == Op::like ? " like " : " = ")
-        .append(source.substr(right.begin, right.end - right.begin));
-    test_bytes_ += text.size();
-    if (test_bytes_ > test_bytes_max) return;
+    Bytes text = source_of_node(source, left);
+    text.append(op == Op::like ? " like " : " = ").append(source_of_node(source, right));
     Node test;
     test.op = op;
     test.operands = {left, right};
+    add_excluded(source, std::move(test), std::move(text));
+  }
+
+  void add_excluded(BytesView source, Node test, Bytes text) {
+    test_bytes_ += text.size();
+    if (test_bytes_ > test_bytes_max) return;
     std::set<std::size_t> places;
     add_names(test, places);
     excluded_.push_back({Expression{source, std::move(test)}, std::move(text), std::move(places)});
@@ -124,6 +196,8 @@ class Expected {
   std::size_t test_bytes_ = 0;
   FieldList fields_;
   std::vector<Excluded> excluded_;
+  std::vector<Compared> compared_;
+  std::vector<Bytes> slips_;
 };
 
 // Returns a sentence for each place that is not known.
@@ -131,7 +205,7 @@ std::vector<Bytes> describe_unknown(const Expected& expected, const std::set<std
                                     const Bytes& pattern, bool is_complete) {
   const Bytes nobody = pattern == "*" ? Bytes{"no device has "}
                                       : "no device matching " + list_cells({pattern}) + " has ";
-  std::vector<Bytes> faults;
+  std::vector<Bytes> faults = expected.slips();
   for (std::size_t name = 0; name < expected.names(); ++name) {
     if (known.contains(name)) continue;
     const char* const quotes = expected.is_field(name) ? ", and put text in single quotes" : "";
@@ -146,6 +220,12 @@ std::vector<Bytes> describe_unknown(const Expected& expected, const std::set<std
       continue;
     faults.push_back(nobody + excluded.text +
                      "; it excludes no device, so check its spelling, case, quotes and type");
+  }
+  for (std::size_t i = 0; i < expected.compared().size() && is_complete; ++i) {
+    const Expected::Compared& compared = expected.compared()[i];
+    if (!known.contains(compared.field) || known.contains(expected.first_compared() + i)) continue;
+    faults.push_back(nobody + "a value of the type in " + compared.text +
+                     "; only text takes quotes, and true and false are not numbers");
   }
   return faults;
 }

@@ -5,8 +5,8 @@
 // and therefore it also finds the values that a condition excludes and no device has.
 //
 // Each is identified by its place: the condition's paths come first, then its tags, then those
-// values. The search asks one lane after another, and ends as soon as each was seen on some
-// device.
+// values, then the types that it compares fields with. The search asks one lane after another, and
+// ends as soon as each was seen on some device.
 #pragma once
 
 #include <set>

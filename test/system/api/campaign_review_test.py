@@ -71,6 +71,23 @@ def test_each_name_that_no_device_has_gets_a_warning(site):
         assert run_naru(site, *words, "--where", "status != 'rented'").stderr == ""
 
 
+def test_a_condition_that_cannot_work_as_written_gets_a_warning(site):
+    for where, expected in [
+            ("not contains(status, 'Rent')", "no device has contains(status, 'Rent')"),
+            ("not (gps.fix or ends_with(status, 'x'))", "no device has ends_with(status, 'x')"),
+            ("gps.fix = 'false'", "the type in gps.fix = 'false'"),
+            ("gps.fix in (0, 1)", "the type in gps.fix in (0, 1)"),
+            ("'20' > load", "the type in '20' > load"),
+            ("status != 'rented' or status != 'parked'", "status always differs"),
+            ("status = 'parked' or 'rented'", "'rented' is not a condition")]:
+        warnings = post(site, dry_run=True, where=where).get("warnings", [])
+        assert len(warnings) == 1 and expected in warnings[0], (where, warnings)
+    for where in ("not starts_with(status, 'rent')", "contains(status, 'x')", "load > 0.5",
+                  "gps.fix in (1, true)", "status != 'rented' or load != 0", "load is null",
+                  "status != 'rented' and status != 'parked'", "status = 'stolen' or false"):
+        assert "warnings" not in post(site, dry_run=True, where=where), where
+
+
 def test_a_selection_is_kept_or_refused_and_never_changed(site):
     plan = {"match": "car-*", "where": "status = 'parked'"}
     dry_run = post(site, dry_run=True, **plan)
