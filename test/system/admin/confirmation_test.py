@@ -155,3 +155,21 @@ def test_a_start_in_the_past_is_questioned(own_broker):
     status, screen = on_terminal(own_broker, "n\n", *words)
     assert status == 1 and "in the past" in screen, screen
     assert own_broker.get("/v1/campaigns")["campaigns"] == []
+
+
+def test_a_replacement_names_the_options_that_it_drops(start_broker, tmp_path):
+    (tmp_path / "acl").write_text("")
+    (tmp_path / "zone").write_text('{"type":"Polygon","coordinates":[[[1,1],[2,1],[2,2],[1,1]]]}')
+    broker = start_broker(f"acl_file {tmp_path}/acl")
+    for line, option, value in [("acl set a --access read --topic a/#", "--user", "ann"),
+                                ("alert set a --when speed>9", "--match", "van-*"),
+                                ("trip set b --begin speed>9", "--for", "5m"),
+                                ("rule set a --from a --to $state", "--where", "speed>9"),
+                                (f"zone set a --file {tmp_path}/zone", "--margin", "30")]:
+        words = line.split()
+        for further in [], [], [option, value]:
+            assert on_terminal(broker, "n\n", *words, *further)[0] == 0, line
+        status, screen = on_terminal(broker, "n\n", *words)
+        assert status == 1 and "would lose" in screen and value in screen, screen
+        done = run_naru(broker, *words)
+        assert done.returncode == 0 and "has lost" in done.stderr and value in done.stderr, done

@@ -43,11 +43,31 @@ struct DefinitionField {
   bool is_required = false, repeats = false;
 };
 
+// `set` replaces a definition whole, so an ACL entry without its former --user applies to everyone.
+std::optional<RecordLoss> find_dropped_options(ControlClient& broker,
+                                               const DefinitionOptions& options, const Json& body) {
+  if (body.is_null() || options.fields.empty()) return std::nullopt;
+  const auto before = broker.get(options.path());
+  if (!before && before.error().code == Errc::not_found) return std::nullopt;
+  std::string dropped = before ? "" : "its earlier options could not be read";
+  for (const auto& field : options.fields) {
+    const std::string key = field.first == "margin" ? "margin_m" : field.first;
+    if (!before || !before->contains(key) || body.contains(key)) continue;
+    dropped.append(dropped.empty() ? "" : ", ").append(key).append(" ");
+    dropped.append(in_quotes(cell(before->at(key))));
+  }
+  if (dropped.empty()) return std::nullopt;
+  const std::string subject = options.noun + " " + in_quotes(options.name);
+  const std::string rest = " the options that were not given again: " + dropped;
+  return RecordLoss{subject + " would lose" + rest, subject + " has lost" + rest};
+}
+
 // Deletes the definition if `body` is null.
 Outcome send_definition(ControlClient& broker, bool json, const DefinitionOptions& options,
                         const Json& body) {
-  const std::optional<RecordLoss> loss =
-      options.find_loss != nullptr ? options.find_loss(broker, options.name, body) : std::nullopt;
+  const std::optional<RecordLoss> loss = options.find_loss != nullptr
+                                             ? options.find_loss(broker, options.name, body)
+                                             : find_dropped_options(broker, options, body);
   if (loss) {
     if (const auto meant = options.confirmation.require(loss->expected); !meant)
       return meant.error();
@@ -210,6 +230,7 @@ struct DefinitionCommands {
   CLI::App& add_set(const char* help, const char* example,
                     const std::vector<DefinitionField>& fields, Run run = set_definition) const {
     CLI::App& command = add("set", help, example, run);
+    if (options->find_loss == nullptr) options->confirmation.add_flag(command);
     for (const DefinitionField& field : fields) {
       std::string flag = std::string{"--"} + field.key;
       std::ranges::replace(flag, '_', '-');
