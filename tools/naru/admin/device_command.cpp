@@ -278,9 +278,8 @@ void add_send(CLI::App& parent, Invocation& invocation) {
   send->add_option("--expires", options->expires,
                    "Expire the command if the device has not responded within this time")
       ->capture_default_str();
-  send->add_option("--id", options->id,
-                   "Use this idempotency key: sending it twice creates one command")
-      ->type_name("KEY");
+  add_nonempty(*send, "--id", "KEY", options->id,
+               "Use this idempotency key: sending it twice creates one command");
   add_nonempty(*send, "--group", "NAME", options->group,
                "Supersede the device's pending commands in this group");
   send->add_flag("--wait", options->wait,

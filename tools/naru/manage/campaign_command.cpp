@@ -257,6 +257,10 @@ Outcome start_campaign(ControlClient& broker, const CampaignOptions& options, Ca
   const auto campaign = review_and_post(broker, options, std::move(body));
   if (!campaign) return campaign.error();
   const std::string id = member_cell(*campaign, "id"), devices = member_cell(*campaign, "devices");
+  if (!options.is_dry_run && !find_member(*campaign, "ended_at").is_null()) {
+    print_error("campaign " + id + " already ended at " + time_cell(*campaign, "ended_at") +
+                ", so nothing new is sent; a new campaign needs another --id");
+  }
   if (!options.is_dry_run && (start.waits || output_shape(start.json) == Shape::aligned)) {
     if (!start.json)
       print_error("campaign " + id +

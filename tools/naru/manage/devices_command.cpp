@@ -172,6 +172,7 @@ void add_devices_command(CLI::App& app, Invocation& invocation) {
       ->excludes(deletes);
   state
       .add_option("--if-version", options->version, "Change the state only if it has this version")
+      ->check(refuse_empty)
       ->excludes(deletes);
   options->confirmation.add_flag(state);
   add_tags_commands(devices, invocation);
