@@ -75,7 +75,9 @@ def by_copied_backup(broker, saved):
 
 def by_shortened_log(broker, _):
     broker.kill9()
-    os.truncate(newest_log(broker), newest_log(broker).stat().st_size - PAGE)
+    # The log can end in more than a page that was not synced, so the cut is before the sync mark.
+    synced_bytes = int.from_bytes((broker.data / "store" / "synced").read_bytes()[16:24], "big")
+    os.truncate(newest_log(broker), synced_bytes - PAGE)
     await_problem(broker.start(), "has lost writes that were synced")
 
 
