@@ -64,8 +64,13 @@ void ReportFields::add_members(Scope& scope, Bytes& report) const {
   std::vector<JsonSpan> found(transient_.size());
   if (transient_.empty() || !scan_json(report, transient_, found)) return;
   null_below_scalars(report, transient_, found);
+  Bytes removals = "{}";  // Precede the objects whose earlier members they remove.
+  const auto is_uncomputed = [&](const JsonSpan& value) {
+    return value.raw.size() == 2 && !scope.odd_field.empty();  // See Selection::Mode::report.
+  };
   for (std::size_t i = 0; i < transient_.size(); ++i) {
-    if (found[i].kind != JsonSpan::Kind::missing) continue;
+    const bool replaces = found[i].kind == JsonSpan::Kind::object && !is_uncomputed(found[i]);
+    if (!replaces && found[i].kind != JsonSpan::Kind::missing) continue;
     // A state merges the members of objects that have the same name.
     Bytes json = "null";
     for (std::size_t level = transient_[i].size() - 1; level != 0; --level) {
@@ -73,8 +78,12 @@ void ReportFields::add_members(Scope& scope, Bytes& report) const {
       add_to_object(object, {std::get<Bytes>(transient_[i][level]), std::move(json)});
       json = std::move(object);
     }
-    add_to_object(report, {std::get<Bytes>(transient_[i].front()), std::move(json)});
+    add_to_object(replaces ? removals : report,
+                  {std::get<Bytes>(transient_[i].front()), std::move(json)});
   }
+  if (removals == "{}") return;
+  removals.back() = ',';
+  report.replace(report.find('{'), 1, removals);
 }
 
 void null_below_scalars(BytesView json, std::span<const JsonPath> paths,

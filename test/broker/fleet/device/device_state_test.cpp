@@ -160,4 +160,14 @@ TEST_CASE("A value of an unexpected type makes no guard hold", "[device]") {
   CHECK(holds("coalesce(v[0], 0) = 0", "null"));
 }
 
+TEST_CASE("A patch that loses ties does not lose to its own removal", "[device]") {
+  const StateUpdate update = parse_state_update(R"({"reported":{"f":null,"f":{"b":1}}})").value();
+  DeviceState state;
+  report(state, R"({"f":null,"f":{"a":1}})", 10);
+  state.merge(update, 10, Order::loses_ties);
+  CHECK(reported(state) == R"({"f":{"a":1}})");
+  state.merge(update, 11, Order::loses_ties);
+  CHECK(reported(state) == R"({"f":{"b":1}})");
+}
+
 }  // namespace naru::broker::device_state_test
