@@ -139,8 +139,9 @@ Value distance(Scope&, Arguments a) {
 std::optional<double> millis_of_argument(Scope& scope, const Value& time) {
   constexpr double seconds_of_2001 = 1e9, seconds_of_2286 = 1e10;
   const Value number = number_in_cell(time);
-  if (number.is_number() && (number.number() < seconds_of_2001 ||
-                             (number.number() >= seconds_of_2286 && number.number() < 1e15)))
+  if (number.is_number() && !is_compact_time(number) &&
+      (number.number() < seconds_of_2001 ||
+       (number.number() >= seconds_of_2286 && number.number() < 1e15)))
     return number.number();
   const std::optional<double> millis = unix_millis_of(time, scope.local_time());
   if (!millis && !time.is_null()) scope.fail("the time is not a Unix or ISO 8601 time");
