@@ -42,11 +42,20 @@ bool isolate_fault(Scope& scope) {
   return std::exchange(scope.fault, std::nullopt).has_value();
 }
 
+// A table keeps the columns beside one that fails. The scope keeps its first fault.
+Value value_or_null(const Expression& expression, Scope& scope) {
+  auto earlier = std::exchange(scope.fault, std::nullopt);
+  Value value = expression.evaluate(scope);
+  if (scope.fault) value = {};
+  if (earlier) scope.fault = std::move(earlier);
+  return value;
+}
+
 // Returns nothing if the column is left out.
 std::optional<Value> column_value(const Expression& expression, Scope& scope,
                                   Selection::Mode mode) {
+  if (mode == Selection::Mode::record) return value_or_null(expression, scope);
   const Value value = expression.evaluate(scope);
-  if (mode == Selection::Mode::record) return value;
   const Value unknown{Value::Kind::json, false, 0, 0, "{}"};
   const Expression::Node& root = expression.root();
   if (isolate_fault(scope)) return unknown;

@@ -181,7 +181,8 @@ Bytes TableLayout::head() const {
   return line;
 }
 
-void TableLayout::append_row(Bytes& out, SinkPlace place, const SinkRecord& record) const {
+TableLayout::Match TableLayout::append_row(Bytes& out, SinkPlace place,
+                                           const SinkRecord& record) const {
   const storage::MessageView& view = record.message->view();
   const auto number = [&out](std::uint64_t value) {
     append_decimal(out, value);
@@ -202,34 +203,37 @@ void TableLayout::append_row(Bytes& out, SinkPlace place, const SinkRecord& reco
   number(view.stamp.epoch);
   number(view.stamp.publish);
   string(view.topic);
-  if (!selection_.empty() && append_selected(out, record)) {
+  const Match match = selection_.empty() ? Match::misfit : append_selected(out, record);
+  if (match == Match::fits) {
     out.push_back('\t');
   } else {
     append_payload_cells(out, view.payload);
   }
   out.push_back('\n');
+  return match;
 }
 
-bool TableLayout::append_selected(Bytes& out, const SinkRecord& record) const {
+TableLayout::Match TableLayout::append_selected(Bytes& out, const SinkRecord& record) const {
   const storage::MessageView& message = record.message->view();
   std::vector<JsonSpan> found(fields_.paths().size());
   Result<Bytes> repaired;
   Texts texts;
   Scope scope{message, found, texts};
   scope.zone = record.zone.get();
-  const bool is_readable = scan_device_json(message.payload, fields_.paths(), found, repaired);
-  const Bytes values = is_readable ? selection_.make(scope) : Bytes{};
-  if (!is_readable || scope.fault) {
+  if (!scan_device_json(message.payload, fields_.paths(), found, repaired)) {
     out.append(selection_.size(), '\t');
-    return false;
+    return Match::misfit;
   }
-  bool fits = true;
+  const Bytes values = selection_.make(scope);
+  bool fits = !scope.fault;
   JsonWalk::Entry member;
   std::size_t column = leading_columns;
   for (JsonWalk walk{values}; walk.next(member); out.push_back('\t')) {
     if (!append_typed_cell(out, member.value, columns_[column++].type, scope)) fits = false;
   }
-  return fits;
+  if (!fits) return Match::misfit;
+  const auto is_missing = [](const JsonSpan& each) { return each.kind == JsonSpan::Kind::missing; };
+  return !found.empty() && std::ranges::all_of(found, is_missing) ? Match::no_field : Match::fits;
 }
 
 std::optional<std::vector<TableColumn>> parse_table_head(BytesView line) {

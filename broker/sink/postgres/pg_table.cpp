@@ -4,13 +4,19 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <cmath>
 
 #include "broker/sink/exact_time.hpp"
+#include "broker/text/take_prefix.hpp"
 #include "broker/text/take_until.hpp"
 #include "broker/text/time_text.hpp"
 
 namespace naru::broker {
 namespace {
+
+// Begins a row whose payload has none of the selected fields. No value is lost without its payload,
+// so a table that has no such column still takes the row.
+constexpr BytesView unmatched_mark = "?";
 
 Bytes quote_identifier(BytesView name) {
   Bytes quoted = "\"";
@@ -59,12 +65,23 @@ std::optional<Bytes> exact_utc_text(BytesView text, const LocalTime& local) {
   return iso.insert(iso.size() - 1, std::to_string(1'000'000 + time->nanos), 1);
 }
 
+// Rewrites a whole number such as 3.0 or 1e+05. Returns any other text unchanged.
+Bytes plain_integer_text(BytesView text) {
+  constexpr double exact_max = 9'007'199'254'740'991;  // Of integers in a double.
+  if (text.find_first_of("eE") != BytesView::npos) {
+    double number = 0;
+    const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
+    if (error == std::errc{} && end == text.end() && std::abs(number) <= exact_max &&
+        std::trunc(number) == number)
+      return std::to_string(static_cast<std::int64_t>(number));
+  }
+  const std::size_t last = text.find_last_not_of('0');
+  return Bytes{last != BytesView::npos && text[last] == '.' ? text.substr(0, last) : text};
+}
+
 // Returns nothing if the text is not a valid time.
 std::optional<Bytes> text_for_input(PgInput input, BytesView text, BytesView in_utc) {
-  if (input == PgInput::integer) {
-    const std::size_t last = text.find_last_not_of('0');
-    return Bytes{last != BytesView::npos && text[last] == '.' ? text.substr(0, last) : text};
-  }
+  if (input == PgInput::integer) return plain_integer_text(text);
   if (input == PgInput::timestamp) return exact_utc_text(in_utc.empty() ? text : in_utc, {});
   // A date stays the day that is written, in any zone.
   if (!parse_time_text(text)) return std::nullopt;
@@ -78,7 +95,8 @@ std::optional<Bytes> text_for_input(PgInput input, BytesView text, BytesView in_
 void append_pg_row(Bytes& out, const TableLayout& layout, SinkPlace place,
                    const SinkRecord& record) {
   const std::size_t begin = out.size();
-  layout.append_row(out, place, record);
+  if (layout.append_row(out, place, record) == TableLayout::Match::no_field)
+    out.insert(begin, unmatched_mark);
   if (!record.zone) return;
   const LocalTime local{record.zone.get(),
                         static_cast<std::int64_t>(record.message->view().stamp.received_at)};
@@ -145,6 +163,7 @@ Bytes PgTable::copy_statement() const { return "COPY " + name_and_columns() + " 
 
 template <class Visit>
 Result<void> PgTable::visit_values(BytesView row, Bytes& scratch, Visit visit) const {
+  const bool needs_payload = !take_prefix(row, unmatched_mark);
   BytesView times = row;
   for (std::size_t index = 0; index < columns_.size(); ++index) take_until(times, '\t');
   for (std::size_t index = 0; index < columns_.size(); ++index) {
@@ -156,7 +175,8 @@ Result<void> PgTable::visit_values(BytesView row, Bytes& scratch, Visit visit) c
       visit(BytesView{*text});
     } else if (is_used_[index]) {
       visit(sql_value_of(cell, columns_[index].type, scratch));
-    } else if (!cell.empty() && index + TableLayout::trailing_columns >= columns_.size()) {
+    } else if (needs_payload && !cell.empty() &&
+               index + TableLayout::trailing_columns >= columns_.size()) {
       return Error{Errc::invalid, "the payload does not fit the columns, and the table has no " +
                                       columns_[index].name + " column"};
     }
