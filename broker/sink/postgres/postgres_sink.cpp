@@ -29,7 +29,16 @@ Bytes array_literal(const std::vector<Bytes>& elements) {
 
 constexpr const char* before_rewind = " before rewind";
 
+constexpr const char* columns_query =
+    "SELECT attname, typoutput FROM pg_attribute JOIN pg_type ON pg_type.oid = atttypid"
+    " WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped ORDER BY attnum";
+
 bool is_rewound(const BatchItem& item) { return item.place.rewind != 0; }
+
+bool was_rejected(const DeliveryMark& mark, const BatchItem& item) {
+  return mark.rewind == item.place.rewind &&
+         std::ranges::count(mark.rejected, item.place.offset) != 0;
+}
 
 bool violates_unique_key(const Error& error) {
   return error.code == Errc::invalid && error.text.starts_with("PostgreSQL error 23505:");
@@ -83,7 +92,7 @@ class Postgres final : public SinkService {
     if (error.code == Errc::invalid && connection_.run("ROLLBACK")) {
       if (items.size() > 1) return {error.text, true};
       // The mark must list the record before it moves on, or a crash could lose the dead letter.
-      stored = store(items, Write::rejection);
+      stored = store_rejection(items, error);
       if (stored) return {error.text, true};
     }
     (void)execute("ROLLBACK");  // Otherwise a pooler has to close its server connection.
@@ -109,6 +118,7 @@ class Postgres final : public SinkService {
     // Leaves out a row that was sent before a rewind and violates a unique key: the table has it.
     missing_rows,
     rejection,  // Only notes the items in their marks.
+    overlap,    // A rejection that also stores the rows that violate no unique key.
   };
 
   Result<void> execute(const Bytes& sql, const PgParameters& parameters = {}) {
@@ -128,20 +138,27 @@ class Postgres final : public SinkService {
         connection_.run("SELECT 1 WHERE row_security_active($1::text)", {table_.name()});
     if (!secured) return secured.error();
     has_row_security_ = !secured->rows.empty();
+    known_columns_ = *columns;
     return table_.use_columns(*columns);
+  }
+
+  // Rows are converted or rejected by the known columns. Call this after writing the rows, whose
+  // lock keeps the table from being altered until the commit.
+  Result<void> check_columns_unchanged() {
+    const auto columns = connection_.run(columns_query, {table_.name()});
+    if (!columns) return Error{Errc::refused, columns.error().text};
+    if (columns->rows == known_columns_.rows) return {};
+    return Error{Errc::busy, "the columns of " + table_.name() + " have changed"};
   }
 
   // Creates the table if it is missing. Another node may do so at the same time.
   Result<PgRows> columns_of(const Bytes& table, const Bytes& create) {
-    const Bytes query =
-        "SELECT attname, typoutput FROM pg_attribute JOIN pg_type ON pg_type.oid = atttypid"
-        " WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped";
-    Result<PgRows> found = connection_.run(query, {table});
+    Result<PgRows> found = connection_.run(columns_query, {table});
     if (found && found->rows.empty()) {
       Result<void> created = transactions_.begin(connection_);
       if (created) created = execute(create + "; COMMIT");
       if (!created) (void)execute("ROLLBACK");
-      found = connection_.run(query, {table});
+      found = connection_.run(columns_query, {table});
       if (!created && (!found || found->rows.empty())) {
         return Error{Errc::refused, "cannot create " + table + ": " + created.error().text};
       }
@@ -149,10 +166,20 @@ class Postgres final : public SinkService {
     return found;
   }
 
+  // A device's batch that repeats one sample would never fit as a whole. The record is rejected all
+  // the same, because the row that is left out can differ from the table's.
+  Result<void> store_rejection(std::span<BatchItem> items, const Error& error) {
+    if (violates_unique_key(error) && items.front().parts > 1) {
+      Result<void> stored = store(items, Write::overlap);
+      if (stored || !connection_.run("ROLLBACK")) return stored;
+    }
+    return store(items, Write::rejection);
+  }
+
   // Runs one transaction.
   Result<void> store(std::span<BatchItem> items, Write write) {
     if (auto begun = transactions_.begin(connection_); !begun) return begun;
-    const bool is_rejected = write == Write::rejection;
+    const bool is_rejected = write == Write::rejection || write == Write::overlap;
     const auto before = read_marks(writer_, items);
     if (!before) return before.error();
     const auto sent = read_sent_marks(items, *before);
@@ -166,6 +193,7 @@ class Postgres final : public SinkService {
       if (!is_rejected) (is_resent ? resent_rows : rows) += item.data;
       const auto [mark, is_new] = after.try_emplace(source_of(item));
       if (is_new && old != before->end()) mark->second = old->second;
+      if (write == Write::overlap && !was_rejected(mark->second, item)) resent_rows += item.data;
       mark->second.add(item, is_rejected);
     }
     if (after.empty()) {
@@ -174,8 +202,7 @@ class Postgres final : public SinkService {
                          : execute("ROLLBACK");
     }
     // The marks come last: no timeout frees the locks of a node that freezes during a COPY.
-    Result<void> step = rows.empty() ? Result<void>{} : write_rows(rows);
-    if (step && !resent_rows.empty()) step = insert_rows(resent_rows, " ON CONFLICT DO NOTHING");
+    Result<void> step = write_checked_rows(rows, resent_rows);
     if (step && !sent->changed.empty())
       step = write_marks(writer_ + before_rewind, sent->stored, sent->changed);
     if (step) step = write_marks(writer_, *before, after);
@@ -212,6 +239,12 @@ class Postgres final : public SinkService {
       }
     }
     return sent;
+  }
+
+  Result<void> write_checked_rows(BytesView rows, BytesView resent_rows) {
+    Result<void> step = rows.empty() ? Result<void>{} : write_rows(rows);
+    if (step && !resent_rows.empty()) step = insert_rows(resent_rows, " ON CONFLICT DO NOTHING");
+    return step ? check_columns_unchanged() : step;
   }
 
   // Without any rows, this checks the permission.
@@ -282,6 +315,7 @@ class Postgres final : public SinkService {
   ServiceTraits traits_;
   // These belong to the worker thread.
   PgTable table_;
+  PgRows known_columns_{};
   bool has_row_security_ = false;  // Read with the table's columns.
   PgConnection connection_;
 };

@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from kafka_checks import await_drained, await_state, send, sink
 from narud_server import ids_of_shard, wait_until
 from sink_destinations import STREAM, check_sink, dead_letters
@@ -175,3 +177,49 @@ def test_an_own_table_gets_times_in_the_rules_zone(destination, start_broker, jo
     assert [row["at"] for row in rows] == [1793865600] * 3 + [1793865600.00025]
     assert {row["day"] for row in rows} == {"2026-11-05"}
     assert "ts is not a valid time" in str(dead_letters(broker, 1))
+
+
+def deliver(broker, join, *payloads: object) -> None:
+    car = join(broker)
+    for payload in payloads:
+        car.publish("report/a", json.dumps(payload), 1)
+    await_drained(broker)
+
+
+@pytest.mark.parametrize("kind, stored", [("", [1, 2, 3, 4]), ("deferrable", [1, 2, 4])])
+def test_a_repeated_sample_costs_no_other(kind, stored, destination, start_broker, join) -> None:
+    database = destination("postgres")
+    database.run(f"create table reports (n int unique {kind})")
+    broker = start_broker("", database.sections("columns n", STREAM + "split samples\n"))
+    deliver(broker, join, *({"samples": [{"n": n} for n in b]} for b in ([1, 2], [2, 3], [4])))
+    assert [row["n"] for row in database.rows("select n from reports order by n")] == stored
+    assert "23505" in str(dead_letters(broker, 1))
+
+
+def test_altered_columns_count_at_once(destination, start_broker, join) -> None:
+    database = destination("postgres")
+    database.run("create table reports (day text, n int)")
+    broker = start_broker("", database.sections("columns day, n\ncolumn_types n int64"))
+    deliver(broker, join, {"n": 1})
+    database.run("alter table reports alter day type date using null")
+    deliver(broker, join, {"n": 2, "day": "05.11.2026"})
+    database.run("alter table reports add payload jsonb")
+    deliver(broker, join, {"n": "x"})
+    assert database.rows("select day, payload from reports order by n")[1:] == [
+        {"day": "2026-11-05", "payload": None}, {"day": None, "payload": {"n": "x"}}]
+
+
+@pytest.mark.parametrize("column, kept", [("payload", {"N": 1}), ("other", None)])
+def test_a_payload_without_any_field_is_a_row(column, kept, destination, start_broker,
+                                              join) -> None:
+    database = destination("postgres")
+    database.run(f"create table reports (lane int, n int, {column} jsonb)")
+    deliver(start_broker("", database.sections("columns n")), join, {"N": 1})
+    assert database.rows(f"select n, {column} from reports") == [{"n": None, column: kept}]
+
+
+def test_an_integer_may_have_an_exponent(destination, start_broker, join) -> None:
+    database = destination("postgres")
+    database.run("create table reports (n int)")
+    deliver(start_broker("", database.sections("columns n")), join, {"n": "1e+05"}, {"n": "1e-1"})
+    assert database.rows("select n from reports") == [{"n": 100_000}]
