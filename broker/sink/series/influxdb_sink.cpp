@@ -194,9 +194,9 @@ class InfluxDb final : public SinkService {
   Result<void> append_fields(Bytes& out, const SeriesPoint& point) const {
     char separator = ' ';
     for (const auto& [name, value] : point.fields) {
-      // InfluxDB reserves the name time, and version 3 refuses a field with the name of a tag.
-      const bool is_taken =
-          name == "time" || name == InfluxShares::overflow_name || layout_.has_tag(name);
+      // InfluxDB reserves time and _name, and version 3 refuses a field with the name of a tag.
+      const bool is_taken = name == "time" || name == "_name" ||
+                            name == InfluxShares::overflow_name || layout_.has_tag(name);
       const auto named = append_line_name(out += separator, name, ",= ", "\\\"");
       if (!named) return named;
       append_line_value(out += is_taken ? "_=" : "=", value);

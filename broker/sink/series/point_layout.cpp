@@ -33,12 +33,21 @@ bool flatten_fields(BytesView object, const Bytes& prefix, SeriesPoint& point) {
 std::optional<std::uint64_t> parse_point_time(const KeyTemplate::Made& made,
                                               const LocalTime& local) {
   constexpr std::int64_t millis_max = 9'000'000'000'000;  // Nanoseconds overflow in 2262.
+  if (made.key.empty()) return std::nullopt;
   Texts texts;
   const BytesView text = made.key;
   const auto time = exact_time_of(
       made.is_number ? value_of({JsonSpan::Kind::number, text}, texts) : Value::of(text), local);
   if (!time || time->millis < 1 || time->millis > millis_max) return std::nullopt;
   return static_cast<std::uint64_t>(time->millis * 1'000'000 + time->nanos);
+}
+
+// A template also calls an object or an array missing. `fields` are those that it has read.
+bool is_time_absent(const KeyTemplate::Made& made, std::span<const JsonSpan> fields) {
+  return made.note == StreamNote::key_missing &&
+         std::ranges::none_of(fields, [](const JsonSpan& each) {
+           return each.kind == JsonSpan::Kind::object || each.kind == JsonSpan::Kind::array;
+         });
 }
 
 }  // namespace
@@ -123,9 +132,11 @@ Result<void> PointLayout::make(const SinkRecord& record, SeriesPoint& point) con
       return Error{Errc::invalid, "tag " + tag + ": " + made.note_text};
     }
   }
-  if (const auto made = time_ ? fill(*time_) : KeyTemplate::Made{}; !made.key.empty()) {
+  if (time_) {
+    const KeyTemplate::Made made = fill(*time_);
+    const auto read = scope.fields.subspan(time_->first_path, time_->text.fields().paths().size());
     point.time_ns = parse_point_time(made, scope.local_time());
-    if (!point.time_ns)
+    if (!point.time_ns && !is_time_absent(made, read))
       return Error{Errc::invalid, "time is not a Unix or ISO 8601 time after 1970"};
   }
   point.selected = selection_.make(scope);

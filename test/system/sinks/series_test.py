@@ -393,3 +393,28 @@ def test_only_keys_that_would_overwrite_each_other_get_a_tag(kind: str, destinat
     assert sorted((each["value"], each.get("naru_key") or "") for each in target.points()) == [
         (1, ""), (2, "b"), (4, "")]
     wait_until(lambda: "sink_series_shared" in broker.log())
+
+
+def test_a_stated_time_is_read_or_rejected(destination, start_broker, join) -> None:
+    database = destination("influxdb")
+    broker = start_broker("", database.sections("fields v\ntime ${at}"))
+    times = [20261122090000, {"seconds": 1795338000}, None]
+    publish_all(join(broker), [{"at": at, "v": n} for n, at in enumerate(times)])
+    await_drained(broker)
+    stored = {point["v"]: point["time"] for point in database.points()}
+    assert stored.keys() == {0, 2} and stored[0] == 1795338000 * 10**9
+    assert "time is not" in str(dead_letters(broker, 1))
+
+
+def test_keys_without_the_tags_field_stay_apart(destination, start_broker, join) -> None:
+    database = destination("influxdb")
+    broker = start_broker("", database.sections("tag car ${car}\ntime ${at}"))
+    for n in range(3):
+        report(broker, join, [f"car{n}"], v=n)
+    assert sorted(values_of(database, "v")) == [0, 1, 2]
+
+
+def test_a_field_does_not_take_a_reserved_name(destination, start_broker, join) -> None:
+    database = destination("influxdb")
+    report(start_broker("", database.sections()), join, ["a"], _name="van")
+    assert values_of(database, "_name_") == ["van"]
