@@ -13,6 +13,7 @@
 #include "broker/sink/record_json.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/format_utc.hpp"
+#include "broker/text/json/device_json.hpp"
 #include "broker/text/percent.hpp"
 #include "broker/text/utf8.hpp"
 
@@ -53,9 +54,12 @@ bool is_index_name(BytesView name) {
 
 // A field is an object in all documents or in none, so other payloads get a field of their own.
 void append_document_payload(Bytes& out, BytesView payload) {
-  const std::size_t first = payload.find_first_not_of(" \t\r\n");
-  if (first != BytesView::npos && payload[first] == '{' && is_json(payload)) {
-    append_json_line(out += bulk_payload_member, payload.substr(first));
+  const JsonPath whole;
+  JsonSpan found;
+  Result<Bytes> repaired;
+  if (scan_device_json(payload, {&whole, 1}, {&found, 1}, repaired) &&
+      found.kind == JsonSpan::Kind::object) {
+    append_json_line(out += bulk_payload_member, found.raw);
   } else if (is_utf8(payload)) {
     append_json_string(out += R"(,"payload_text":)", payload);
   } else {
@@ -231,6 +235,12 @@ class OpenSearch final : public SinkService {
     if (installs_template_ && is_template_overridden(io)) {
       report += ", but one with a higher priority overrides it, so choose another index name";
     }
+    if (writes_to_alias(io)) {
+      report +=
+          "; " + index_prefix_ +
+          " is an alias or a data stream, so its indices need a template of your own, and a"
+          " record that is sent again after a rollover is stored twice (index_date avoids both)";
+    }
     if (installs_template_ && !is_index_fixed_) {
       if (const auto usage = read_shard_usage(io.http, url_, pattern_); !usage) {
         report += "; one device can use up the shards, because the sink cannot read " +
@@ -298,6 +308,14 @@ class OpenSearch final : public SinkService {
     return io.http.perform({"POST",
                             url_.below("/_index_template/_simulate_index/" + percent_encode(index)),
                             {{"Content-Type", "application/json"}}});
+  }
+
+  // The response names the indices that the name stands for.
+  bool writes_to_alias(const ServiceIo& io) const {
+    if (pattern_ != index_prefix_) return false;
+    const HttpReply reply = get_index(io, index_prefix_);
+    return reply.is_success() && IndexMapping::parse(reply.body, 0) &&
+           json_value_at(reply.body, {index_prefix_}).kind == JsonSpan::Kind::missing;
   }
 
   // The simulation names only the templates that match and lose.

@@ -364,3 +364,21 @@ def test_a_blocked_or_forbidden_index_delays_no_other(service, start_broker, joi
     letters = str(dead_letters(broker, 2))
     assert "status 404: index_not_found" in letters and "status 403: cluster_block" in letters
     assert len(server.documents("split-good")) == len(FLEET)
+
+
+def test_json_from_firmware_is_searchable(scripted, start_broker, join) -> None:
+    cluster = ScriptedCluster({})
+    broker = start_broker("", sections("opensearch", f"url {scripted(cluster).url}\nindex fleet"))
+    car = join(broker)
+    for payload in '{"v":nan,"n":1}', ' {"n":2}\0':
+        car.publish("report/a", payload, 1)
+    wait_until(lambda: len(cluster.stored) == 2)
+    assert [payload for _, payload in cluster.stored] == [{"v": None, "n": 1}, {"n": 2}]
+
+
+@pytest.mark.parametrize("index", ["fleet", "fleet-000001"])
+def test_the_test_reports_an_alias(index: str, scripted, start_broker) -> None:
+    server = scripted(ScriptedCluster({"/fleet": {index: {"mappings": {}}}}))
+    broker = start_broker("", sections("opensearch", f"url {server.url}\nindex fleet"))
+    code, detail = check_sink(broker)
+    assert code == 0 and ("is an alias" in detail) == (index != "fleet")
