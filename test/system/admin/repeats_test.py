@@ -17,6 +17,5 @@ def test_the_id_of_an_ended_campaign_gets_a_warning(own_broker):
     words = "cmd", "send", "car*", "lock", "--match", "--id", "night"
     assert run_naru(own_broker, *words).stderr == ""
     assert run_naru(own_broker, "campaign", "cancel", "night").returncode == 0
-    run_naru(own_broker, "campaign", "show", "night", "--wait")
     done = run_naru(own_broker, *words)
     assert done.returncode == 0 and "nothing new is sent" in done.stderr, done

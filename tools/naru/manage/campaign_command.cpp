@@ -257,8 +257,9 @@ Outcome start_campaign(ControlClient& broker, const CampaignOptions& options, Ca
   const auto campaign = review_and_post(broker, options, std::move(body));
   if (!campaign) return campaign.error();
   const std::string id = member_cell(*campaign, "id"), devices = member_cell(*campaign, "devices");
-  if (!options.is_dry_run && !find_member(*campaign, "ended_at").is_null()) {
-    print_error("campaign " + id + " already ended at " + time_cell(*campaign, "ended_at") +
+  const std::string state = member_cell(*campaign, "state");
+  if (!options.is_dry_run && (state == "completed" || state == "cancelled" || state == "aborted")) {
+    print_error("campaign " + id + " is already " + state +
                 ", so nothing new is sent; a new campaign needs another --id");
   }
   if (!options.is_dry_run && (start.waits || output_shape(start.json) == Shape::aligned)) {
