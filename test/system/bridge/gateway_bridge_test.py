@@ -599,7 +599,7 @@ def test_a_faster_connection_keeps_the_order_of_reports(centre, link, pi, join, 
 @pytest.mark.parametrize("qos", [1, 2])
 def test_a_report_that_a_full_disk_refuses_fails_guards(servers, join, qos):
     servers.append(broker := Server("write_buffer 2M", DEFAULT_SECTIONS + STATE_RULE))
-    with contextlib.closing(SmallDisk(broker)) as disk:
+    with contextlib.closing(SmallDisk(broker)) as disk, contextlib.closing(broker):
         car = take_commands(join(broker.start(), V5, "car1", **keep(V5)))
         report(broker, "car1", speed=0)
         disk.fill(96)
@@ -616,5 +616,5 @@ def test_a_report_that_a_full_disk_refuses_fails_guards(servers, join, qos):
 def test_a_refused_bridge_is_a_warning(start_broker, servers):
     port = start_broker("allow_anonymous false").port
     servers.append(pi := Server("", f"connection centre\naddress 127.0.0.1:{port}\ntopic a out"))
-    pi.start()
-    wait_until(lambda: "cannot connect: connection rejected" in str(pi.status()["warnings"]))
+    with contextlib.closing(pi.start()):
+        wait_until(lambda: "cannot connect: connection rejected" in str(pi.status()["warnings"]))
