@@ -151,7 +151,7 @@ Bytes SinkFormat::line_of(SinkPlace place, const SinkRecord& record) const {
 }
 
 void SinkFormat::append_line(Bytes& out, SinkPlace place, const SinkRecord& record) const {
-  if (kind_ == Kind::parquet) return void(table_.append_row(out, place, record));
+  if (kind_ == Kind::parquet) return table_.append_row(out, place, record);
   if (kind_ == Kind::csv) return void(out += csv_line(place, record));
   append_record_members(out += '{', place, record);
   append_payload_member(out, record.message->view().payload);

@@ -181,8 +181,7 @@ Bytes TableLayout::head() const {
   return line;
 }
 
-TableLayout::Match TableLayout::append_row(Bytes& out, SinkPlace place,
-                                           const SinkRecord& record) const {
+void TableLayout::append_row(Bytes& out, SinkPlace place, const SinkRecord& record) const {
   const storage::MessageView& view = record.message->view();
   const auto number = [&out](std::uint64_t value) {
     append_decimal(out, value);
@@ -203,17 +202,15 @@ TableLayout::Match TableLayout::append_row(Bytes& out, SinkPlace place,
   number(view.stamp.epoch);
   number(view.stamp.publish);
   string(view.topic);
-  const Match match = selection_.empty() ? Match::misfit : append_selected(out, record);
-  if (match == Match::fits) {
+  if (!selection_.empty() && append_selected(out, record)) {
     out.push_back('\t');
   } else {
     append_payload_cells(out, view.payload);
   }
   out.push_back('\n');
-  return match;
 }
 
-TableLayout::Match TableLayout::append_selected(Bytes& out, const SinkRecord& record) const {
+bool TableLayout::append_selected(Bytes& out, const SinkRecord& record) const {
   const storage::MessageView& message = record.message->view();
   std::vector<JsonSpan> found(fields_.paths().size());
   Result<Bytes> repaired;
@@ -222,7 +219,7 @@ TableLayout::Match TableLayout::append_selected(Bytes& out, const SinkRecord& re
   scope.zone = record.zone.get();
   if (!scan_device_json(message.payload, fields_.paths(), found, repaired)) {
     out.append(selection_.size(), '\t');
-    return Match::misfit;
+    return false;
   }
   const Bytes values = selection_.make(scope);
   bool fits = !scope.fault;
@@ -231,9 +228,7 @@ TableLayout::Match TableLayout::append_selected(Bytes& out, const SinkRecord& re
   for (JsonWalk walk{values}; walk.next(member); out.push_back('\t')) {
     if (!append_typed_cell(out, member.value, columns_[column++].type, scope)) fits = false;
   }
-  if (!fits) return Match::misfit;
-  const auto is_missing = [](const JsonSpan& each) { return each.kind == JsonSpan::Kind::missing; };
-  return !found.empty() && std::ranges::all_of(found, is_missing) ? Match::no_field : Match::fits;
+  return fits;
 }
 
 std::optional<std::vector<TableColumn>> parse_table_head(BytesView line) {

@@ -44,16 +44,12 @@ class TableLayout {
 
   const std::vector<TableColumn>& columns() const { return columns_; }
   Bytes head() const;  // Ends with a newline.
-  enum class Match : std::uint8_t {
-    fits,
-    no_field,  // The payload has none of the fields that the columns read.
-    misfit,    // The payload, or a value that is then null, does not fit the columns.
-  };
-  // Unless the payload fits, the row has the whole payload too.
-  Match append_row(Bytes& out, SinkPlace place, const SinkRecord& record) const;
+  // A value that does not fit its column is null. The row then has the whole payload too.
+  void append_row(Bytes& out, SinkPlace place, const SinkRecord& record) const;
 
  private:
-  Match append_selected(Bytes& out, const SinkRecord& record) const;
+  // Returns false if the payload or one of its values does not fit.
+  bool append_selected(Bytes& out, const SinkRecord& record) const;
 
   std::vector<TableColumn> columns_;
   Selection selection_;

@@ -7,16 +7,11 @@
 #include <cmath>
 
 #include "broker/sink/exact_time.hpp"
-#include "broker/text/take_prefix.hpp"
 #include "broker/text/take_until.hpp"
 #include "broker/text/time_text.hpp"
 
 namespace naru::broker {
 namespace {
-
-// Begins a row whose payload has none of the selected fields. No value is lost without its payload,
-// so a table that has no such column still takes the row.
-constexpr BytesView unmatched_mark = "?";
 
 Bytes quote_identifier(BytesView name) {
   Bytes quoted = "\"";
@@ -95,8 +90,7 @@ std::optional<Bytes> text_for_input(PgInput input, BytesView text, BytesView in_
 void append_pg_row(Bytes& out, const TableLayout& layout, SinkPlace place,
                    const SinkRecord& record) {
   const std::size_t begin = out.size();
-  if (layout.append_row(out, place, record) == TableLayout::Match::no_field)
-    out.insert(begin, unmatched_mark);
+  layout.append_row(out, place, record);
   if (!record.zone) return;
   const LocalTime local{record.zone.get(),
                         static_cast<std::int64_t>(record.message->view().stamp.received_at)};
@@ -163,7 +157,6 @@ Bytes PgTable::copy_statement() const { return "COPY " + name_and_columns() + " 
 
 template <class Visit>
 Result<void> PgTable::visit_values(BytesView row, Bytes& scratch, Visit visit) const {
-  const bool needs_payload = !take_prefix(row, unmatched_mark);
   BytesView times = row;
   for (std::size_t index = 0; index < columns_.size(); ++index) take_until(times, '\t');
   for (std::size_t index = 0; index < columns_.size(); ++index) {
@@ -175,8 +168,7 @@ Result<void> PgTable::visit_values(BytesView row, Bytes& scratch, Visit visit) c
       visit(BytesView{*text});
     } else if (is_used_[index]) {
       visit(sql_value_of(cell, columns_[index].type, scratch));
-    } else if (needs_payload && !cell.empty() &&
-               index + TableLayout::trailing_columns >= columns_.size()) {
+    } else if (!cell.empty() && index + TableLayout::trailing_columns >= columns_.size()) {
       return Error{Errc::invalid, "the payload does not fit the columns, and the table has no " +
                                       columns_[index].name + " column"};
     }

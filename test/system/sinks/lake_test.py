@@ -115,7 +115,7 @@ def test_parquet_has_typed_columns_and_loses_no_value(lake, join, compression):
                 "at": 1795338000000,
                 "door": '{"open":false}',
             },
-            {"payload": "{}"},
+            {},
             {"name": "7", "payload": misfit.replace("\t", " ")},
             {"payload": '"no json"'},
             {"payload_base64": "/wA="},
@@ -388,12 +388,12 @@ def test_one_odd_device_does_not_break_schema_inference(
         assert duckdb.connect().sql(query).fetchall() == [(30, 1, odd)]
 
 
-def test_a_row_keeps_what_its_columns_cannot_show(lake, join) -> None:
+def test_a_failing_column_leaves_the_others(lake, join) -> None:
     broker, await_rows = lake("format parquet\ncolumns mv / 1000 as volt, speed + 1 as kmh")
-    payloads = ['{"speed":1,"mv":"n/a"}', '{"Speed":7}', "[1]", '{"speed":null}']
+    payloads = ['{"speed":1,"mv":"n/a"}', '{"lat":7}', '{"speed":null}']
     car = join(broker)
     for payload in payloads:
         car.publish("report/a", payload, 1)
-    rows = await_rows(4)
+    rows = await_rows(3)
     assert (rows[0]["volt"], rows[0]["kmh"]) == (None, "2")
-    assert [row["payload"] for row in rows] == [*payloads[:3], None]
+    assert [row["payload"] for row in rows] == [payloads[0], None, None]

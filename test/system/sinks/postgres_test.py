@@ -209,15 +209,6 @@ def test_altered_columns_count_at_once(destination, start_broker, join) -> None:
         {"day": "2026-11-05", "payload": None}, {"day": None, "payload": {"n": "x"}}]
 
 
-@pytest.mark.parametrize("column, kept", [("payload", {"N": 1}), ("other", None)])
-def test_a_payload_without_any_field_is_a_row(column, kept, destination, start_broker,
-                                              join) -> None:
-    database = destination("postgres")
-    database.run(f"create table reports (lane int, n int, {column} jsonb)")
-    deliver(start_broker("", database.sections("columns n")), join, {"N": 1})
-    assert database.rows(f"select n, {column} from reports") == [{"n": None, column: kept}]
-
-
 def test_an_integer_may_have_an_exponent(destination, start_broker, join) -> None:
     database = destination("postgres")
     database.run("create table reports (n int)")

@@ -1,7 +1,5 @@
 """Each example of deploy/examples/trackers reaches state, map, history, a guard and Parquet."""
 
-import json
-import re
 import uuid
 
 import duckdb
@@ -61,14 +59,9 @@ def test_an_example_reaches_state_map_guard_and_columns(play, join, name):
     expect_guard(broker, car, f'number("{car.field}") = {car.speed}', "sent")
 
     lake = wait_until(lambda: read_lake(broker, car.rows), 30, f"{car.rows} rows")
-    values = lake.sql("select max(speed), max(lat), max(lon) from lake")
+    values = lake.sql("select max(speed), max(lat), max(lon), count(payload) from lake")
     assert values.types[:3] == ["DOUBLE"] * 3
-    assert values.fetchall() == [(float(car.speed), car.lat, car.lon)]
-    # With a topic for each signal, only the signals without a column keep their payloads.
-    columns = " ".join(re.findall("^columns .*", (EXAMPLES / f"{name}.conf").read_text(), re.M))
-    for (payload,) in lake.sql("select payload from lake where payload is not null").fetchall():
-        [signal] = json.loads(payload)
-        assert name in UNTIMED and signal not in re.findall(r"\w+", columns)
+    assert values.fetchall() == [(float(car.speed), car.lat, car.lon, 0)]
     if name not in UNTIMED:
         assert position["at"] == MEASURED_AT
         newest = lake.sql("select epoch_ms(max(measured_at)) from lake")
