@@ -117,8 +117,6 @@ class BridgeCore {
   Bytes on_suback(Side side, const mqtt::Frame& frame, Instant now);
   Bytes on_disconnect(Side side, const mqtt::Frame& frame);
   void subscribe(Side side);
-  std::optional<Bytes> find_fetch_target(const RemoteFilters::Entry& wanted) const;
-  void fetch_retained();
   void send_subscribe(Side side, std::size_t number, const RemoteFilters::Entry& wanted,
                       std::uint8_t retain_handling);
   void unsubscribe(Side side);
@@ -143,9 +141,8 @@ class BridgeCore {
   bool connected_[2] = {false, false};   // CONNACK has come.
   std::vector<GreetingChoice> choices_;  // For each address.
   std::size_t address_ = 0;
-  std::size_t unanswered_ = 0;  // SUBSCRIBE and UNSUBSCRIBE, here.
-  // Filters without SUBACK, at the remote broker. Those of fetch_retained() are empty.
-  std::deque<Bytes> subscribing_;
+  std::size_t unanswered_ = 0;     // SUBSCRIBE and UNSUBSCRIBE, here.
+  std::deque<Bytes> subscribing_;  // Filters without SUBACK, at the remote broker.
   std::uint16_t keep_alive_s_ = 0;
   PingDelay ping_delay_;
   std::uint16_t remote_window_ = 0;

@@ -5,7 +5,6 @@
 #include "broker/bridge/bridge_core.hpp"
 #include "broker/mqtt/bridge_path.hpp"
 #include "broker/mqtt/encoder.hpp"
-#include "broker/mqtt/filters.hpp"
 #include "broker/mqtt/gateway_protocol.hpp"
 #include "broker/mqtt/topics.hpp"
 
@@ -145,7 +144,6 @@ Bytes BridgeCore::on_remote_connack(const mqtt::Connack& connack, Instant now) {
   choice().keep();
   state_ = State::joining;
   subscribe(Side::remote);
-  fetch_retained();
   if (connack.session_present && settings_.attempt_unsubscribe) unsubscribe(Side::remote);
   wish(Side::local, now);
   return {};
@@ -265,42 +263,6 @@ void BridgeCore::subscribe(Side side) {
   }
 }
 
-// Returns the local filter of a subscription whose retained messages are fetched again.
-std::optional<Bytes> BridgeCore::find_fetch_target(const RemoteFilters::Entry& wanted) const {
-  if (!relay_.session_present(Side::remote) || !relay_.remote_takes_ids() ||
-      wanted.qos == mqtt::Qos::at_most_once)
-    return std::nullopt;
-  // Each SUBSCRIBE would bring commands, deltas or jobs again.
-  if (wanted.filter.starts_with('$') || relay_.commands().brings_commands(wanted.filter))
-    return std::nullopt;
-  std::optional<Bytes> target;
-  for (const TopicRule& rule : settings_.topics) {
-    // A change that is on its way out would be undone.
-    if (rule.leads_from(Side::local) &&
-        mqtt::filters_overlap(rule.remote_prefix + rule.pattern, wanted.filter))
-      return std::nullopt;
-    if (!target && rule.filter(Side::remote) == wanted.filter)
-      target = rule.local_prefix + rule.pattern;
-  }
-  return target;
-}
-
-// With Retain As Published, a fetched message looks like a live one. So a filter has another
-// Subscription Identifier for the moment of the fetch.
-void BridgeCore::fetch_retained() {
-  std::vector<Bytes> targets;
-  for (const RemoteFilters::Entry& each : relay_.remote_filters().entries()) {
-    std::optional<Bytes> target = find_fetch_target(each);
-    if (!target) continue;
-    targets.push_back(std::move(*target));
-    const std::size_t number = subscribing_.size();
-    send_subscribe(Side::remote, number, {each.filter, each.qos, each.fetch_id()}, at_once);
-    send_subscribe(Side::remote, number + 1, each, never);
-    subscribing_.resize(number + 2);
-  }
-  relay_.fetch().begin(std::move(targets));
-}
-
 // From what earlier configurations had asked for.
 void BridgeCore::unsubscribe(Side side) {
   const auto is_wanted = [&](BytesView filter) {
@@ -314,7 +276,7 @@ void BridgeCore::unsubscribe(Side side) {
     // A line that led the other way.
     for (const TopicRule& rule : settings_.topics) former.push_back(rule.filter(side));
   }
-  std::size_t number = std::max(settings_.topics.size(), subscribing_.size());
+  std::size_t number = settings_.topics.size();
   for (const Bytes& filter : former) {
     if (is_wanted(filter)) continue;
     Bytes raw;
@@ -340,7 +302,6 @@ Bytes BridgeCore::on_suback(Side side, const mqtt::Frame& frame, Instant now) {
   if (subscribing_.empty()) return {};
   const Bytes filter = std::move(subscribing_.front());
   subscribing_.pop_front();
-  if (filter.empty()) return {};
   for (const ReasonCode code : packet.codes) {
     if (!mqtt::is_failure(code)) continue;
     report(BridgeEvent::Kind::refused, filter + ": " + Bytes{mqtt::name(code)});

@@ -3,7 +3,6 @@
 // What a bridge asks of its own broker besides MQTT. Values. Any thread.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -40,15 +39,6 @@ struct ClientSurvey {
   std::set<Bytes> ready;    // The devices whose next command a client would take now.
   std::uint64_t drops = 0;  // Since the start, of messages that may have been for a bridge.
 };
-
-// A retained message of this broker. The hashes are valid only within the process.
-struct RetainedDigest {
-  static std::size_t of(BytesView text) { return std::hash<BytesView>{}(text); }
-
-  std::size_t topic = 0, payload = 0;
-  bool is_local = false;  // Set if the bridge has not brought it.
-};
-inline constexpr std::size_t retained_digests_max = 100'000;
 
 struct CommandHandover {
   Bytes device, id;

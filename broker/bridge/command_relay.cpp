@@ -46,15 +46,12 @@ void CommandRelay::on_connack(const mqtt::Connack& connack) {
   own_id_ = find_user_property(connack.user_properties, mqtt::id_property).value_or("");
 }
 
-bool CommandRelay::brings_commands(BytesView remote_filter) const {
-  return !prefix_.empty() && mqtt::filters_overlap(remote_filter, command_topic(prefix_, "+", "+"));
-}
-
 void CommandRelay::begin(Instant connected_at, Instant now) {
   const auto is_for_devices = [this](const TopicRule& rule) {
     const Bytes filter = rule.filter(Side::remote);
     return rule.leads_from(Side::remote) &&
-           (filter.starts_with("$state/") || brings_commands(filter));
+           (filter.starts_with("$state/") ||
+            (!prefix_.empty() && mqtt::filters_overlap(filter, command_topic(prefix_, "+", "+"))));
   };
   is_active_ =
       settings_.relays_commands && !own_id_.empty() &&

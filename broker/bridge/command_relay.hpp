@@ -36,7 +36,6 @@ class CommandRelay {
   void report_gap(Instant now);
   Instant last_gap() const { return last_gap_; }
   bool is_active() const { return is_active_; }
-  bool brings_commands(BytesView remote_filter) const;
   BacklogWatch& backlog() { return backlog_; }
 
   // Returns true if this message of the remote broker is for the relay.

@@ -109,7 +109,6 @@ void Relay::begin_relaying(Instant now, bool has_old_filters) {
 }
 
 bool Relay::has_room(Side from) const {
-  if (from == Side::remote && fetch_.is_loading()) return false;
   const Leg& to = legs_[place(other(from))];
   const Leg& it = legs_[place(from)];
   if (to.output.size() > output_most || it.output.size() > output_most) return false;
@@ -150,13 +149,6 @@ Bytes Relay::on_publish(Side from, const mqtt::Frame& frame, Instant now) {
   return {};
 }
 
-// A resent message keeps the fate of its first attempt, whose QoS 2 exchange must end.
-bool Relay::skip_fetched(const mqtt::Publish& publish, BytesView local_topic) {
-  if (!filters_.is_fetched(publish)) return false;
-  return publish.dup ? leg(Side::remote).answered.contains(publish.packet_id)
-                     : fetch_.skip(local_topic, publish.payload);
-}
-
 void Relay::forward(Side from, const mqtt::Publish& publish, const mqtt::Frame& frame) {
   if (mqtt::has_passed(publish.properties, leg(other(from)).node)) {
     ++counters_.repeated;
@@ -170,8 +162,6 @@ void Relay::forward(Side from, const mqtt::Publish& publish, const mqtt::Frame& 
     drop(from, publish, "the remapped topic is not valid");
   } else if (from == Side::local && mqtt::is_drop_notice(publish.properties, publish.payload)) {
     if (!send_drop_notice(publish, *topic, frame)) answer(from, publish);
-  } else if (from == Side::remote && skip_fetched(publish, *topic)) {
-    answer(from, publish);
   } else if (const auto properties = carry(from, publish, *topic); !properties) {
     if (from == Side::remote || !send_drop_notice(publish, *topic, frame))
       drop(from, publish, too_large_for(other(from)));
@@ -180,8 +170,6 @@ void Relay::forward(Side from, const mqtt::Publish& publish, const mqtt::Frame& 
     if (leg(from).open.contains(publish.packet_id))
       keep_until_answered(publish.packet_id, frame,
                           mqtt::claims_age(*properties) && has_queued(publish));
-  } else if (publish.retain) {
-    fetch_.note(*topic, publish);
   }
 }
 
@@ -298,7 +286,6 @@ BytesView Relay::passing_properties(Side from, const mqtt::Publish& publish) {
   if (leg(other(from)).version != Version::v5) return {};
   mqtt::copy_properties_without(publish.properties, mqtt::hop_properties, scratch_);
   if (from == Side::local) add_timing(publish, leg(Side::remote).is_granted, scratch_);
-  if (from == Side::remote && filters_.is_fetched(publish)) mqtt::mark_not_live(scratch_);
   if (!leg(other(from)).is_granted) mqtt::append_passage(scratch_, leg(from).node);
   return scratch_;
 }

@@ -32,7 +32,6 @@
 #include "broker/bridge/bridge_settings.hpp"
 #include "broker/bridge/command_relay.hpp"
 #include "broker/bridge/remote_filters.hpp"
-#include "broker/bridge/retained_fetch.hpp"
 #include "broker/bridge/send_pace.hpp"
 #include "broker/mqtt/decoder.hpp"
 #include "broker/mqtt/topic_aliases.hpp"
@@ -75,7 +74,6 @@ class Relay {
   bool session_present(Side side) const { return legs_[place(side)].session_present; }
   bool remote_takes_ids() const { return remote_takes_ids_; }  // Subscription Identifiers.
   RemoteFilters& remote_filters() { return filters_; }
-  RetainedFetch& fetch() { return fetch_; }
   const RelayCounters& counters() const { return counters_; }
   // What was dropped since it was asked last, one of them, as a sentence; empty: nothing.
   Bytes take_drop() { return std::exchange(drop_, {}); }
@@ -122,7 +120,6 @@ class Relay {
   bool must_park(Side from, const mqtt::Publish& publish) const;
   Bytes park(Side from, const mqtt::Frame& frame, BytesView topic);
   void forward(Side from, const mqtt::Publish& publish, const mqtt::Frame& frame);
-  bool skip_fetched(const mqtt::Publish& publish, BytesView local_topic);
   void send_parked(Side from);
   void note_parked();
   // Replaces the receipt of a local message with what the remote broker must know of its age.
@@ -144,7 +141,6 @@ class Relay {
 
   const BridgeSettings& settings_;
   RemoteFilters filters_;
-  RetainedFetch fetch_;
   bool remote_takes_ids_ = false;
   Leg legs_[2];
   CommandRelay commands_{settings_, output(Side::remote)};

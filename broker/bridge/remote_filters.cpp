@@ -52,22 +52,9 @@ bool RemoteFilters::is_extra_copy(const mqtt::Publish& publish) const {
   });
   if (first == entries_.end()) return false;
   for (const std::uint32_t id : publish.subscription_ids) {
-    const auto has_id = [id](const Entry& each) {
-      return each.id != 0 && (id == each.id || id == each.fetch_id());
-    };
-    if (has_id(*first) || std::ranges::none_of(entries_, has_id)) return false;
+    if (id == first->id || std::ranges::count(entries_, id, &Entry::id) == 0) return false;
   }
   return true;
-}
-
-std::uint32_t RemoteFilters::Entry::fetch_id() const { return subscription_id_max - id; }
-
-bool RemoteFilters::is_fetched(const mqtt::Publish& publish) const {
-  if (!publish.retain) return false;
-  for (const std::uint32_t id : publish.subscription_ids) {
-    if (std::ranges::count(entries_, id, &Entry::fetch_id) != 0) return true;
-  }
-  return false;
 }
 
 bool RemoteFilters::drop_ids() {

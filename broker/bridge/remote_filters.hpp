@@ -23,9 +23,6 @@ class RemoteFilters {
     Bytes filter;
     mqtt::Qos qos = mqtt::Qos::at_most_once;
     std::uint32_t id = 0;  // 0: it needs none.
-
-    // Returns the identifier that it has while its retained messages are fetched.
-    std::uint32_t fetch_id() const;
   };
 
   explicit RemoteFilters(const std::vector<TopicRule>& rules);
@@ -34,8 +31,6 @@ class RemoteFilters {
   const std::vector<Entry>& entries() const { return entries_; }
   // Returns true if another copy of this message is the one to relay.
   bool is_extra_copy(const mqtt::Publish& publish) const;
-  // Returns true if the message has the retain flag and the identifier of a fetch.
-  bool is_fetched(const mqtt::Publish& publish) const;
   // Call when the broker has refused a filter, whose copies will never come. Returns true if there
   // were identifiers; the filters must then be subscribed again, without them.
   bool drop_ids();

@@ -107,18 +107,6 @@ void survey_clients(ShardCore& core, const ClientQuery& query, ClientSurvey& sur
   }
 }
 
-void digest_retained(ShardCore& core, BytesView client_id, BytesView filter,
-                     std::vector<RetainedDigest>& digests) {
-  const auto add = [&](const storage::MessageRef& message) {
-    const storage::MessageView& view = message->view();
-    digests.push_back({RetainedDigest::of(view.topic), RetainedDigest::of(view.payload),
-                       view.sender != client_id});
-    return digests.size() < retained_digests_max;
-  };
-  RetainedIndex::Walk walk{filter, {}, ~std::size_t{0}};
-  core.lanes().retained().walk(walk, core.lanes().context().store_now, add);
-}
-
 void hand_over(ShardCore& core, const CommandHandover& command,
                const std::function<void(bool)>& done) {
   storage::MessageView view = view_of_bridged(core, command.message);

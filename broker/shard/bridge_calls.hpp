@@ -25,8 +25,4 @@ void store_bridge_letter(ShardCore& core, BytesView client_id, const Undeliverab
 // Serves an append to bridge_stream.
 void requeue_for_bridge(ShardCore& core, hop::StreamAppend& append);
 
-// Adds this shard's retained messages that match, for the bridge with that client id.
-void digest_retained(ShardCore& core, BytesView client_id, BytesView filter,
-                     std::vector<RetainedDigest>& digests);
-
 }  // namespace naru::broker

@@ -78,16 +78,6 @@ void BridgeServices::survey_clients(ClientQuery query, std::function<void(Client
   });
 }
 
-void BridgeServices::digest_retained(const Bytes& client_id, std::vector<Bytes> filters,
-                                     std::function<void(std::vector<RetainedDigest>)> then) {
-  const auto result = std::make_shared<JointResult<std::vector<RetainedDigest>>>(std::move(then));
-  post_to_all(shards_, [result, client_id, filters = std::move(filters)](ShardCore& core) {
-    result->change([&](std::vector<RetainedDigest>& digests) {
-      for (const Bytes& filter : filters) broker::digest_retained(core, client_id, filter, digests);
-    });
-  });
-}
-
 void BridgeServices::hand_over(CommandHandover command, std::function<void(bool)> then,
                                std::function<void(Bytes)> on_reply) {
   const auto result = std::make_shared<JointResult<bool>>(std::move(then));

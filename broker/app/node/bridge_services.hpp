@@ -23,8 +23,6 @@ class BridgeServices final : public BridgeHost {
   void store_dead_letter(const Bytes& client_id, Undeliverable letter,
                          std::function<void(bool)> then) override;
   void survey_clients(ClientQuery query, std::function<void(ClientSurvey)> then) override;
-  void digest_retained(const Bytes& client_id, std::vector<Bytes> filters,
-                       std::function<void(std::vector<RetainedDigest>)> then) override;
   void hand_over(CommandHandover command, std::function<void(bool)> then,
                  std::function<void(Bytes)> on_reply) override;
 

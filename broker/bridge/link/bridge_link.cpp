@@ -209,14 +209,6 @@ void BridgeLink::pass_requests() {
     };
     host_.survey_clients(std::move(*query), on_own_thread(on_survey));
   }
-  if (std::vector<Bytes> filters = core_.relay().fetch().take_query(); !filters.empty()) {
-    const auto on_digests =
-        [this, attempt = core_.wished(Side::remote)](const std::vector<RetainedDigest>& digests) {
-          if (attempt == core_.wished(Side::remote)) core_.relay().fetch().load(digests);
-        };
-    host_.digest_retained(core_.settings().local_client_id, std::move(filters),
-                          on_own_thread(on_digests));
-  }
 }
 
 // ---- to the remote broker ----------------------------------------------------------------------

@@ -59,8 +59,6 @@ class BridgeHost {
   virtual void store_dead_letter(const Bytes& client_id, Undeliverable letter,
                                  std::function<void(bool is_stored)> then) = 0;
   virtual void survey_clients(ClientQuery query, std::function<void(ClientSurvey)> then) = 0;
-  virtual void digest_retained(const Bytes& client_id, std::vector<Bytes> filters,
-                               std::function<void(std::vector<RetainedDigest>)> then) = 0;
   virtual void hand_over(CommandHandover command, std::function<void(bool is_acknowledged)> then,
                          std::function<void(Bytes payload)> on_reply) = 0;
 };

@@ -48,9 +48,7 @@ TEST_CASE("A bridge gives up what earlier configurations asked for", "[bridge]")
   stage.connack(Side::remote, kept);
   // `a`, which might have led the other way, and `left`.
   const Types fresh{PacketType::subscribe};
-  // Two more subscriptions fetch the retained messages of `b`.
-  const Types known{PacketType::subscribe, PacketType::subscribe, PacketType::subscribe,
-                    PacketType::unsubscribe, PacketType::unsubscribe};
+  const Types known{PacketType::subscribe, PacketType::unsubscribe, PacketType::unsubscribe};
   CHECK(stage.said(Side::remote) == (kept ? known : fresh));
 }
 

@@ -159,42 +159,14 @@ def test_what_is_retained_here_does_not_undo_what_changed_there(start_broker, jo
     assert retained_at(there, join) == {"s/a": b"new"}
 
 
-def test_a_resumed_bridge_fetches_only_changed_retained_messages(remote, servers, join):
-    servers.append(here := Server("", bridge(remote, "topic s/# in 1")))
-    publisher = join(remote, V311)
-    for name in "changed", "same", "local":
-        publisher.publish(f"s/{name}", b"old", 0, retain=True)
-    here.start()
-    wait_until(lambda: len(retained_at(here, join)) == 3)
-    join(here, V5).publish("s/local", b"mine", 1, retain=True)
-    here.terminate()
-    publisher.publish("s/changed", b"queued", 1, retain=True)
-    publisher.publish("s/changed", b"new", 0, retain=True)
-    publisher.ping()
-    here.start()
-    expected = {"s/changed": b"new", "s/same": b"old", "s/local": b"mine"}
-    wait_until(lambda: retained_at(here, join) == expected)
-    watcher = join(here, V5)
-    watcher.subscribe("s/changed", 1)
-    assert "naru-age" in str(watcher.take().properties)
-    publisher.publish("s/changed", b"end", 1)
-    assert watcher.take().payload == b"end"
-    wait_until(lambda: here.status()["bridges"][0]["received"] == 3)
-
-    def is_repeat_live():
-        publisher.publish("s/changed", b"new", 1, retain=True)
-        return any("naru-age" not in str(each.properties) for each in let_quiet(watcher))
-
-    wait_until(is_repeat_live)
-
-
 def test_qos0_follows_the_messages_that_wait_in_a_bridge(start_broker, servers, join):
     there = start_broker()
     reader = join(there, V5)
     reader.subscribe("s", 0)
-    with contextlib.closing(MobileLink(there.port)) as link:
+    with contextlib.closing(MobileLink(there.port)) as link, contextlib.ExitStack() as stack:
         lines = ["topic s out 1", "remote_username u", "bridge_device d"]  # A gateway paces itself.
         servers.append(here := Server("", bridge(link, *lines)))
+        stack.callback(here.close)
         wait_connected(here.start())
         link.uplink.clear()
         publisher = join(here, V5)

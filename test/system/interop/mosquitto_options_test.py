@@ -307,8 +307,7 @@ def test_a_bridge_relays_overlapping_topics_when_one_is_refused(start_broker, jo
         return let_quiet(here)
 
     wait_until(crosses, 20, "a message")
-    # One for each connection, and two for the retained messages of the resumed session.
-    wait_until(lambda: hub.counter("denied_subscribes") == 4)
+    assert hub.counter("denied_subscribes") == 2
 
 
 def test_bridge_session_expiry_interval_reaches_the_remote_broker(start_broker):
