@@ -80,14 +80,18 @@ bool SettingsWatch::is_disputed(const std::string& setting,
   const std::lock_guard lock{mutex_};
   const auto own = own_.find(setting);
   if (own == own_.end()) return false;
-  std::size_t agreeing = 1;
+  std::size_t agreeing = 1, voters = members.size();
   for (const MemberFacts& member : members) {
     const auto theirs = theirs_.find(member.number);
     if (member.state == "self" || theirs == theirs_.end()) continue;
     const auto value = theirs->second.find(setting);
-    if (value != theirs->second.end() && value->second == own->second) ++agreeing;
+    if (value == theirs->second.end()) {
+      --voters;  // A member without the setting, such as a witness, abstains.
+    } else if (value->second == own->second) {
+      ++agreeing;
+    }
   }
-  return 2 * agreeing <= members.size();
+  return 2 * agreeing <= voters;
 }
 
 void SettingsWatch::add_to(std::vector<MemberFacts>& members) const {
