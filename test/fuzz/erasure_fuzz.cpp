@@ -2,9 +2,10 @@
 //
 // Goal: no stored row or audit record makes an erasure read out of bounds, and blanking is final.
 // Method: the input is tried as a row or pack, and as the payload of an audit record and of a late
-// report or event, and as the properties of a message.
+// report, event or trip, and as the properties of a message.
 
 #include "broker/fleet/erasure/lane_erasures.hpp"
+#include "broker/fleet/erasure/later_trip.hpp"
 #include "broker/fleet/erasure/stated_times.hpp"
 #include "broker/rules/measurement_times.hpp"
 #include "storage/base/check.hpp"
@@ -34,8 +35,28 @@ void erase_in(BytesView value) {
   if (once) NARU_CHECK(!storage::rewrite_records(50, *once, blank));
 }
 
+storage::ErasureScope erased_range() { return {"car", 1'767'258'000'000, 1'767'259'000'000}; }
+
+void redact_as_trip(BytesView payload) {
+  const storage::ErasureScope scope = erased_range();
+  MeasurementTimes times;
+  times.add(scope.from);
+  times.add({1'767'260'000'000, 1'767'261'000'000});
+  const Bytes properties = times.as_property();
+  storage::MessageView trip;
+  trip.topic = "$events/trips/drive/car";
+  trip.properties = properties;
+  trip.payload = payload;
+  const storage::MessageRef once = redact_later_trip(trip, scope);
+  if (!once) return;
+  const storage::MessageView& left = once->view();
+  NARU_CHECK(!MeasurementTimes::from_properties(left.properties).overlaps(scope.from, scope.to));
+  const storage::MessageRef twice = redact_later_trip(left, scope);
+  NARU_CHECK(!twice || twice->view().properties == left.properties);
+}
+
 void read_times(BytesView value) {
-  const storage::ErasureScope scope{"car", 1'767'258'000'000, 1'767'259'000'000};
+  const storage::ErasureScope scope = erased_range();
   static_cast<void>(match_report_times(scope, value));
   static_cast<void>(match_event_times(scope, value));
   if (value.size() > UINT16_MAX) return;
@@ -57,6 +78,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   audit.topic = "$events/audit";
   audit.payload = {reinterpret_cast<const char*>(data), size};
   naru::broker::read_times(audit.payload);
+  naru::broker::redact_as_trip(audit.payload);
   naru::broker::erase_in(audit.payload);
   naru::broker::erase_in(naru::storage::encode_row(
       naru::storage::StreamRow{"uid:0", 1, 0, {}, Message::encoded_of(Message::make(audit))}));
