@@ -6,6 +6,7 @@
 #include <sstream>
 
 #include "broker/mqtt/age_claim.hpp"
+#include "broker/text/plausible_millis.hpp"
 #include "storage/kv/synced_file.hpp"
 
 namespace naru::broker {
@@ -14,7 +15,10 @@ DateFloors::DateFloors(std::string path, std::uint32_t incarnation)
     : path_(std::move(path)), incarnation_(incarnation) {
   std::ifstream file{path_};
   for (Link link; file >> link.incarnation >> link.sent_at >> link.answered_at >> link.newest;) {
-    if (link.incarnation < incarnation) links_.push_back(link);
+    const std::int64_t newest = link.newest == Link{}.newest ? 0 : link.newest;
+    if (link.incarnation < incarnation &&
+        are_plausible_millis({link.sent_at, link.answered_at, newest}))
+      links_.push_back(link);
   }
 }
 

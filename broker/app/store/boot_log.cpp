@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "broker/app/store/rollback.hpp"
+#include "broker/text/plausible_millis.hpp"
 #include "storage/kv/synced_file.hpp"
 
 namespace naru::broker {
@@ -32,8 +33,12 @@ std::uint64_t at_least_zero(std::int64_t ms) {
 void BootLog::read() {
   std::ifstream file{path_};
   for (Run run; file >> run.incarnation >> run.boot >> run.store_zero >> run.last_uptime >>
-                run.booted_by >> run.wall_zero >> run.doubted_until;)
+                run.booted_by >> run.wall_zero >> run.doubted_until;) {
+    // Without one of its runs, the log would give wrong ages to the earlier ones.
+    if (!are_plausible_millis({run.store_zero, run.last_uptime, run.booted_by, run.wall_zero}))
+      return runs_.clear();
     runs_.push_back(run);
+  }
 }
 
 void BootLog::write() const {
