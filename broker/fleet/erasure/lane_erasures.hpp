@@ -39,7 +39,8 @@ class LaneErasures {
   void remove(std::uint64_t id);
   const std::vector<Entry>& entries() const { return entries_; }
 
-  // Returns the blank of a covered record. Returns nothing for any other row, and for a blank.
+  // Returns the blank of a covered record, or a later trip without its start; see later_trip.hpp.
+  // Returns nothing for any other row, and for a row that it has made.
   std::optional<Bytes> blank(BytesView stream, std::uint64_t offset, BytesView row) const;
 
  private:
