@@ -52,8 +52,8 @@ struct RocksOptions {
   std::uint64_t memory_bytes = 0;  // 0: as much as one likes.
   // When the log outgrows this, what keeps it alive is flushed; 0: twice the write buffers.
   std::uint64_t wal_bytes_max = 0;
-  // Bytes set aside for a write that began; 0: half the write buffers, at most 4 MiB. Should
-  // exceed the largest batch.
+  // Bytes set aside for a write that began, and for the flush after a deletion. Should exceed the
+  // largest batch. 0: a quarter more than the write buffers, at most 4 MiB.
   std::uint64_t spare_bytes = 0;
   std::size_t cache_bytes = std::size_t{8} << 20;
   int open_files_max = 256;

@@ -37,8 +37,11 @@ Result<void> RocksKv::Parts::compact(Family which, BytesView from, BytesView to,
   is_spare_lent = which == Family::stream && file_system->free_bytes() < file_system->spare_bytes();
   if (is_spare_lent) file_system->give_up_spare();
   // A flush that has found no space stops compactions too. If it fails again, so does this one.
-  if (file_system->free_bytes() > write_buffers->memory_usage())
-    db->Resume().PermitUncheckedError();
+  // It leaves out deleted records, so after a deletion it may need less than the buffers' size.
+  const std::uint64_t deletions = stream_deletions;
+  const bool may_fit = file_system->free_bytes() > write_buffers->memory_usage() ||
+                       (which == Family::stream && deletions != deletions_at_failed_flush);
+  if (may_fit && !db->Resume().ok()) deletions_at_failed_flush = deletions;
   const rocksdb::Slice begin = to_slice(from), end = to_slice(to);
   ++upkeep.waiting;
   const rocksdb::Status status = db->CompactRange(

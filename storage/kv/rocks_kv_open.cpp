@@ -191,7 +191,7 @@ Sizes sizes_for(const RocksOptions& options) {
       options.wal_bytes_max != 0 ? options.wal_bytes_max : std::uint64_t{2} * sizes.write_buffers;
   sizes.spare = options.spare_bytes != 0
                     ? options.spare_bytes
-                    : std::min<std::uint64_t>(sizes.write_buffers / 2, 4 * mebibyte);
+                    : std::min<std::uint64_t>(sizes.write_buffers / 4 * 5, 4 * mebibyte);
   return sizes;
 }
 

@@ -115,6 +115,8 @@ struct RocksKv::Parts {
   rocksdb::WriteBatch batch;                           // Kept for its memory.
   const RowFilter* filter = nullptr;
   std::atomic<std::uint64_t> stream_deletions{0};
+  // Their number when compact() last repeated a flush in vain. Guarded by `compacting`.
+  std::uint64_t deletions_at_failed_flush = 0;
   // Deleted ranges by lane, and their pairs, since count_deletion() last asked for a flush.
   std::array<std::uint32_t, 256> lane_deletions{};
   std::uint64_t deletion_pairs = 0;

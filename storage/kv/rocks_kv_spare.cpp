@@ -70,6 +70,8 @@ SpareFileSystem::SpareFileSystem(const std::shared_ptr<rocksdb::FileSystem>& tar
 bool SpareFileSystem::fill_spare() {
   const std::lock_guard lock{mutex_};
   if (spare_whole_) return true;
+  // An attempt that fails would take all space for a moment, and so make a flush fail.
+  if (free_bytes() < spare_bytes_ && ::access(spare_path_.c_str(), F_OK) != 0) return false;
   const int file = ::open(spare_path_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
   if (file < 0) return false;
   const auto size = static_cast<off_t>(spare_bytes_);

@@ -127,7 +127,61 @@ void check_rows(const RocksKv& store, unsigned count) {
   }
 }
 
+void put_record(RocksKv& store, unsigned n, std::size_t size) {
+  Batch batch;
+  batch.put(Family::stream, key_of(n), noise(n, size));
+  REQUIRE(store.commit(batch, Durability::synced).has_value());
+}
+
+Result<void> erase_records(RocksKv& store, unsigned from, unsigned to) {
+  Batch batch;
+  batch.erase_range(Family::stream, key_of(from), key_of(to));
+  return store.commit(batch, Durability::synced);
+}
+
+// Stores 12 records of 1 MiB in files, and one of `last_size` in a write buffer that it fills. The
+// next write starts that buffer's flush, for which another program then leaves no space.
+void fill_records(RocksKv& store, SmallDisk& disk, std::size_t last_size) {
+  for (unsigned n = 0; n < 12; ++n) {
+    put_record(store, n, 1 << 20);
+    REQUIRE(store.flush().has_value());
+  }
+  put_record(store, 12, last_size);
+  disk.take_all_but(0);
+}
+
+// The first compaction waits for the flush, and may fail with it.
+void check_space_returns(RocksKv& store) {
+  if (!store.compact(Family::stream, "", ""))
+    REQUIRE(store.compact(Family::stream, "", "").has_value());
+  put_at_last(store, 0);
+  CHECK(store.stats().free_bytes > 6 << 20);
+}
+
 }  // namespace
+
+TEST_CASE("The spare bytes hold the flush of a small write buffer", "[rocks]") {
+  SmallDisk disk;
+  if (!disk.mounted()) return;
+  RocksOptions options = options_on(disk);
+  options.write_buffer_bytes = 2 << 20;
+  const auto store = open(options);
+  fill_records(*store, disk, 1'200'000);
+  REQUIRE(erase_records(*store, 0, 11).has_value());
+  check_space_returns(*store);
+  CHECK(store->get(Family::stream, key_of(12), Reach::disk).value() == noise(12, 1'200'000));
+}
+
+TEST_CASE("A flush that has found no space is repeated without the deleted records", "[rocks]") {
+  SmallDisk disk;
+  if (!disk.mounted()) return;
+  RocksOptions options = options_on(disk);
+  options.write_buffer_bytes = 10 << 20;
+  const auto store = open(options);
+  fill_records(*store, disk, 6 << 20);
+  REQUIRE(erase_records(*store, 0, 13).has_value());
+  check_space_returns(*store);
+}
 
 TEST_CASE("RocksKv refuses whole commits on a full disk and goes on when it has room", "[rocks]") {
   SmallDisk disk;
