@@ -288,7 +288,7 @@ def test_a_rejected_report_can_be_redriven(centre, start_pi, join, tmp_path, qos
 def test_a_rejected_report_does_not_block_a_pi_that_is_short_of_space(centre, link, servers, join):
     section = f"connection centre\naddress 127.0.0.1:{link.port}\nrestart_timeout 1\n{LINES}"
     servers.append(pi := Server("write_buffer 2M", section))
-    with contextlib.closing(SmallDisk(pi)) as disk:
+    with contextlib.closing(SmallDisk(pi)) as disk, contextlib.closing(pi):
         link.uplink.clear()
         pi.start()
         send_reports(pi, range(100), topic="vehicles/van/telemetry")

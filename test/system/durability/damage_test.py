@@ -189,7 +189,7 @@ def test_a_running_node_replaces_its_deleted_log(own_broker, crashes):
 
 def test_a_disk_without_inodes_is_full(servers):
     servers.append(node := Server("write_buffer 2M"))
-    with contextlib.closing(SmallDisk(node)):
+    with contextlib.closing(SmallDisk(node)), contextlib.closing(node):
         node.start()
         disk = os.statvfs(node.data)
         limit = f"remount,nr_inodes={disk.f_files - disk.f_ffree + 10}"
