@@ -120,6 +120,11 @@ bool SinkFeed::is_buried(std::uint64_t offset) const {
 }
 
 void SinkFeed::pass_to(std::uint64_t offset) {
+  // An offset far inside a gap can be from the run of another restore, whose backup lacked some
+  // records of ours. Those are sent again rather than skipped. A run begins at the clock's offset,
+  // which passes this distance in four seconds; see offset_after_loss().
+  constexpr std::uint64_t same_run_max = 1 << 20;
+  if (offset - gaps_.previous(offset) > same_run_max) return;
   if (offset > next_ && gaps_.count(next_, offset) != offset - next_) {
     go_back();
     for (const Row& row : std::exchange(rows_, {})) forget(row);
