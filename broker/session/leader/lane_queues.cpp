@@ -41,11 +41,17 @@ bool could_overtake(const Session& session, const MessageView& view, std::uint8_
   if ((options & (lent_flag | member_flag)) != 0 ||
       (view.stamp.publish == 0 && view.topic.starts_with('$')))
     return false;
-  constexpr std::size_t filters_checked_max = 64;
-  return session.filters.size() > filters_checked_max ||
-         std::ranges::any_of(session.filters, [&view](const FilterView& row) {
-           return (row.options & qos_bits) != 0 && mqtt::filter_matches(row.filter, view.topic);
-         });
+  constexpr std::size_t filters_checked_max = 64, deferred_checked_max = 256;
+  const Fifo<DeferredDelivery>& deferred = session.work->deferred;
+  if (session.filters.size() > filters_checked_max || deferred.size() > deferred_checked_max)
+    return true;
+  // The subscription that has deferred a message may have been removed or lowered since.
+  for (std::size_t i = 0; i < deferred.size(); ++i) {
+    if (deferred[i].deliver.message.message->view().topic == view.topic) return true;
+  }
+  return std::ranges::any_of(session.filters, [&view](const FilterView& row) {
+    return (row.options & qos_bits) != 0 && mqtt::filter_matches(row.filter, view.topic);
+  });
 }
 
 }  // namespace

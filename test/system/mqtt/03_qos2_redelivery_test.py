@@ -268,6 +268,21 @@ def test_qos0_follows_the_queued_messages_of_its_topic(broker, join, unique):
     assert [int(subscriber.take().payload) for _ in range(4)] == [1, 2, 3, 4]
 
 
+def test_qos0_keeps_its_order_when_its_subscription_is_lowered(broker, join, unique):
+    topic = unique()
+    subscriber = join(broker, V5, **keep(V5, receive_maximum=1))
+    subscriber.subscribe(topic, 1)
+    publisher = join(broker, V5)
+    publisher.publish(topic, b"0", 1)
+    first = subscriber.expect(Kind.PUBLISH)
+    for number, qos in enumerate([1, 0, 1], 1):
+        publisher.publish(topic, str(number), qos)
+    subscriber.subscribe(topic, 0)
+    publisher.publish(topic, b"4", 1)
+    subscriber.acknowledge(first)
+    assert [int(subscriber.take().payload) for _ in range(4)] == [1, 2, 3, 4]
+
+
 def test_qos0_goes_ahead_of_a_queue_when_too_much_waits(broker, join, unique):
     topic = unique()
     subscriber = join(broker, V5, **keep(V5, receive_maximum=1))
