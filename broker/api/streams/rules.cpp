@@ -204,12 +204,13 @@ Answer enable_rule(Call call) { return turn_rule(std::move(call), true); }
 Answer disable_rule(Call call) { return turn_rule(std::move(call), false); }
 
 awaitable<void> follow_rules(Control* control) {
-  auto asking = ask_others(control, "/v1/rules");
-  const OtherNodes others = co_await std::move(asking);
-  for (const OtherNodes::Told& each : others.told) {
-    const auto body = parse_json(each.body);
-    if (!body) continue;
-    for (const Json& rule : body->at("rules")) {
+  // Each member is asked: just after a start, its facts may not show its link and its lanes yet.
+  for (const MemberFacts& member : control->members()) {
+    if (member.number == 0 || member.state == "self") continue;
+    auto asking = get_from_node(control, member.number, "/v1/rules?local=true");
+    const Json body = co_await std::move(asking);
+    if (!body.contains("rules")) continue;
+    for (const Json& rule : body.at("rules")) {
       if (!rule.at("changed_at").is_number()) continue;
       storage::RuleSwitch told{rule.at("name").get<Bytes>(), rule.at("enabled").get<bool>(),
                                rule.at("changed_at").get<WallMillis>()};
