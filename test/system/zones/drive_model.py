@@ -287,8 +287,8 @@ def results(drive, zones, delay=None):
     raised |= {alert for alert, (_, is_open) in car.first_result.items() if is_open}
     events, car.events = sorted(car.events), []
     late_events = sorted(late_pairs(then.events, raised, car, newest["at"]))
-    if not sooner:  # The next trip starts where the late one has ended, even within the drift.
-        car.place = then.place
+    if not sooner:  # The next trip starts at the newer of the two parking places.
+        car.place = max(car.place, then.place, key=lambda fix: fix["at"])
     for sample in later[len(sooner):]:
         car.take(sample, zones)
     return events + sorted(car.events), late_events, car.trips, then.trips
