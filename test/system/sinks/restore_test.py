@@ -1,9 +1,14 @@
 """After a restore, the marks of a destination cover only the records that were delivered."""
 
+import shutil
+
 import pytest
 
-from cluster_actions import naru, restore
-from kafka_checks import await_drained, await_state, send
+from cluster_actions import await_format, naru, restore
+from kafka_checks import await_drained, await_state, send, sink
+from narud_server import wait_until
+from replicated_cluster import ReplicatedCluster, await_leaders, await_settled
+from sink_destinations import STREAM, dead_letters
 
 MARKS_EACH_RUN = ["postgres", "s3"]
 MARKS_ONE_OFFSET = ["file", pytest.param("kafka-exactly-once", marks=pytest.mark.long)]
@@ -59,3 +64,31 @@ def test_a_mark_after_a_gap_prevents_a_repeat(kind: str, version: int, destinati
     send(join(upgraded), "a", [2])
     deliver(upgraded)
     assert sorted(target.arrived()) == [("a", number) for number in range(3)]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("kind", MARKS_EACH_RUN)
+def test_a_redrive_after_a_restore_of_all_nodes_is_delivered(kind: str, destination, found, join,
+                                                             tmp_path) -> None:
+    """The redriven record is older than the marks, so only its offset shows that it is new."""
+    target = destination(kind)
+    sections = target.sections(stream=STREAM.replace("${topic[1]}", "${vin}"))
+    nodes = found(ReplicatedCluster(sections=sections)).nodes
+    await_settled(nodes)
+    first = await_format(nodes)[0]
+    join(first).publish("report/a", '{"n": 0}', 1)
+    dead_letters(first, 1)
+    for number, node in enumerate(nodes):
+        naru(node, "store", "backup", tmp_path / str(number))
+    join(first).publish("report/a", '{"vin": "a", "n": 1}', 1)
+    wait_until(lambda: sink(first)["delivered"], 30, "the newer record")
+    for node in nodes:
+        node.kill9()
+    for number, node in enumerate(nodes):
+        shutil.rmtree(node.data)
+        naru(node, "store", "restore", tmp_path / str(number), "--data", node.data)
+        node.sections = node.sections.replace("${vin}", "${topic[1]}")
+        node.launch()
+    await_leaders([node.wait_for_ports() for node in nodes])
+    naru(first, "stream", "redrive")
+    wait_until(lambda: sorted(target.arrived()) == [("a", 0), ("a", 1)], 30, "the redriven record")
