@@ -203,13 +203,16 @@ Answer enable_rule(Call call) { return turn_rule(std::move(call), true); }
 // POST /v1/rules/NAME/disable
 Answer disable_rule(Call call) { return turn_rule(std::move(call), false); }
 
-awaitable<void> follow_rules(Control* control) {
+awaitable<bool> follow_rules(Control* control) {
+  bool has_peer = false, has_answer = false;
   // Each member is asked: just after a start, its facts may not show its link and its lanes yet.
   for (const MemberFacts& member : control->members()) {
     if (member.number == 0 || member.state == "self") continue;
+    has_peer = true;
     auto asking = get_from_node(control, member.number, "/v1/rules?local=true");
     const Json body = co_await std::move(asking);
     if (!body.contains("rules")) continue;
+    has_answer = true;
     for (const Json& rule : body.at("rules")) {
       if (!rule.at("changed_at").is_number()) continue;
       storage::RuleSwitch told{rule.at("name").get<Bytes>(), rule.at("enabled").get<bool>(),
@@ -218,6 +221,7 @@ awaitable<void> follow_rules(Control* control) {
       co_await std::move(turning);
     }
   }
+  co_return has_answer || !has_peer;
 }
 
 // GET /v1/rules

@@ -17,8 +17,9 @@ Json merge_streams(const std::vector<Json>& parts, const Query& query);
 Answer list_rules(Call call);
 Answer enable_rule(Call call);
 Answer disable_rule(Call call);
-// Takes over what other nodes have been told of rules while this one could not be reached.
-awaitable<void> follow_rules(Control* control);
+// Adopts the rule switches that this node has missed. Returns false if it has peers and none
+// answered.
+awaitable<bool> follow_rules(Control* control);
 Answer redrive_letters(Call call);
 inline constexpr BytesView redriver = "redrive";  // The consumer that remembers how far it is.
 Json merge_rules(const std::vector<Json>& parts, const Query& query);

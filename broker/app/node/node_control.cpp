@@ -140,7 +140,8 @@ awaitable<bool> NodeControl::use_definitions(std::shared_ptr<const storage::Defi
   if (catalog && !catalog->is_confirmed &&
       !std::ranges::all_of(rules_.switches(), &storage::RuleSwitch::enabled)) {
     auto following = follow_rules(this);
-    co_await std::move(following);
+    const bool is_current = co_await std::move(following);
+    if (!is_current && replication()) co_return false;  // Only there must a peer be running.
   }
   auto rows = std::make_shared<storage::Batch>();
   auto applying =

@@ -18,8 +18,12 @@ Result<void> Reloader::start(const storage::StoredDefinitions& stored, bool is_r
   const std::lock_guard lock{mutex_};
   stored_.start(stored, is_replicated);
   if (is_replicated) {
-    targets_.rules.set_wait(stored.is_stored ? RuleBook::Wait::briefly
-                                             : RuleBook::Wait::until_loaded);
+    // With an outdated switch, the node would acknowledge messages and drop them.
+    const bool can_serve_alone =
+        stored.is_stored &&
+        std::ranges::all_of(targets_.rules.switches(), &storage::RuleSwitch::enabled);
+    targets_.rules.set_wait(can_serve_alone ? RuleBook::Wait::briefly
+                                            : RuleBook::Wait::until_loaded);
   }
   definitions_.use(definitions_.merge_with(in_force_));
   definitions_.use_records(stored.definitions, in_force_);

@@ -544,18 +544,9 @@ def test_the_last_node_goes_on_only_by_force(nodes, join):
     assert take(wake(join, survivor, car), 5) == list(range(5))
 
 
-def test_a_cursor_skips_nothing_after_a_forced_removal(nodes, join):
-    survivor, *lost = await_format(nodes)
-    [car] = names_on(survivor, "parked")
-    send_command(survivor, car, "undone")
-    topic, numbers = TELEMETRY.format("car"), [number_of(node) for node in lost]
-    publish(join(survivor, V5), topic, range(3))
-    survivor.terminate()
-    await_leaders(lost)
-    publish(join(lost[0], V5), topic, range(3, 10))  # Only the lost nodes get these.
-    naru(lost[0], "cmd", "cancel", car, "undone")
-    page = lost[0].get("/v1/streams/telemetry/records?from=earliest")
-    assert len(page["records"]) == 10
+def restart_alone(survivor, lost):
+    """Wipes the lost nodes, starts the survivor, and removes them by force."""
+    numbers = [number_of(node) for node in lost]
     for node in lost:
         wipe(node)
     survivor.launch()
@@ -564,6 +555,21 @@ def test_a_cursor_skips_nothing_after_a_forced_removal(nodes, join):
         assert "by force" in naru(survivor, "nodes", "--forget", number, "--force")
         wait_until(lambda n=restarts: survivor.log(10**7).count(" started") == n, 30, "a restart")
     await_leaders([survivor.wait_for_ports()])
+
+
+def test_a_cursor_skips_nothing_after_a_forced_removal(nodes, join):
+    survivor, *lost = await_format(nodes)
+    [car] = names_on(survivor, "parked")
+    send_command(survivor, car, "undone")
+    topic = TELEMETRY.format("car")
+    publish(join(survivor, V5), topic, range(3))
+    survivor.terminate()
+    await_leaders(lost)
+    publish(join(lost[0], V5), topic, range(3, 10))  # Only the lost nodes get these.
+    naru(lost[0], "cmd", "cancel", car, "undone")
+    page = lost[0].get("/v1/streams/telemetry/records?from=earliest")
+    assert len(page["records"]) == 10
+    restart_alone(survivor, lost)
     publish(join(survivor, V5), topic, range(10, 12))
     assert len(survivor.records("telemetry", f"from={page['cursor']}")) == 2
 
@@ -581,22 +587,41 @@ def test_a_cluster_of_drained_nodes_is_not_green(nodes):
     wait_until(lambda: "drain --undo" in str(nodes[0].status()["problems"]), 30, "the problem")
 
 
-def test_a_returning_node_knows_that_a_rule_was_enabled(nodes, join):
+@pytest.mark.parametrize("returns_first", [False, True])
+def test_a_returning_node_knows_that_a_rule_was_enabled(nodes, join, returns_first):
     returning, *others = await_format(nodes)
     naru(returning, "rule", "disable", "telemetry")
     returning.terminate()
     await_leaders(others)
     naru(others[0], "rule", "enable", "telemetry")
+    if returns_first:
+        for node in others:
+            node.terminate()
     returning.start()
+    if returns_first:
+        let_pass(7)  # Longer than a start waits for the definitions of its peers.
+        for node in others:
+            node.launch()
 
     def report():
-        with contextlib.suppress(Closed, AssertionError):  # It rejects clients without a majority.
+        # It rejects clients without a majority.
+        with contextlib.suppress(Closed, ConnectionRefusedError, AssertionError):
             publish(join(returning, V5), TELEMETRY.format("car"), [1])
             return True
 
     wait_until(report, 60, "a PUBACK")
-    await_leaders(nodes)
+    await_leaders([node.wait_for_ports() for node in nodes])
     assert others[0].records("telemetry")
+
+
+@pytest.mark.long
+def test_the_last_node_waits_for_no_peer_to_confirm_a_disabled_rule(nodes, join):
+    survivor, *lost = await_format(nodes)
+    naru(survivor, "rule", "disable", "telemetry")
+    survivor.terminate()
+    restart_alone(survivor, lost)
+    publish(join(survivor, V5), TELEMETRY.format("car"), [1])
+    assert survivor.records("telemetry") == []
 
 
 @pytest.mark.long
