@@ -10,7 +10,9 @@
 #include "broker/api/devices/device_filter.hpp"
 #include "broker/api/records/record_routes.hpp"
 #include "broker/api/records/zone_json.hpp"
+#include "broker/config/expression_format.hpp"
 #include "broker/config/rule_format.hpp"
+#include "broker/config/zone_format.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 
 namespace naru::broker {
@@ -35,6 +37,10 @@ Result<void> needs_of_token(const HttpRequest& request, FormatVersion version) {
                          token->times ? Feature::token_time_range : Feature::command_tokens);
 }
 
+Result<void> needs_of_expressions(const HttpRequest& request, FormatVersion version) {
+  return check_option_expressions(request.body, version);
+}
+
 Result<void> needs_of_rule(const HttpRequest& request, FormatVersion version) {
   return check_rule_format(request.body, version);
 }
@@ -52,7 +58,8 @@ Result<void> needs_of_watch(const HttpRequest& request, FormatVersion version) {
 Result<void> needs_of_zone(const HttpRequest& request, FormatVersion version) {
   const bool is_packed = request.body.size() > zone_record_bytes_max ||
                          parse_json_except_shapes(request.body).value_or(Json{}).contains("packed");
-  return require_feature(version, is_packed ? Feature::packed_zones : Feature::alerts);
+  const auto fits = require_feature(version, is_packed ? Feature::packed_zones : Feature::alerts);
+  return fits ? check_zone_format(request.body, version) : fits;
 }
 
 Result<void> needs_of_open_alerts(const HttpRequest& request, FormatVersion version) {
@@ -72,6 +79,7 @@ Result<void> needs_of_campaign(const HttpRequest& request, FormatVersion version
   if (where && (where->fields().reads_tags() || where->fields().reads_position())) {
     if (auto fits = require_feature(version, Feature::device_filters); !fits) return fits;
   }
+  if (auto fits = check_expression_format(campaign->plan.where, version); !fits) return fits;
   return check_format(parse_command(campaign->plan.command).value(), version);
 }
 
@@ -82,13 +90,15 @@ awaitable<std::optional<HttpResponse>> refuse_later_format(const Call* call, con
   if (call->control->format().version == format_version_max) co_return std::nullopt;
   const Patience patience{call->request, format_rise_seconds};
   while (true) {
-    const FormatFacts format = call->control->format();
-    const Result<void> fits = row->policy.feature(call->request, format.version);
+    const FormatVersion version = call->control->format().version;
+    const Result<void> fits = row->policy.feature(call->request, version);
     if (fits) co_return std::nullopt;
-    if (format.highest <= format.version || patience.over())
-      co_return refuse(409, fits.error().text);
-    auto pausing = Patience::pause();
-    co_await std::move(pausing);
+    while (call->control->format().version == version) {
+      if (call->control->format().highest <= version || patience.over())
+        co_return refuse(409, fits.error().text);
+      auto pausing = Patience::pause();
+      co_await std::move(pausing);
+    }
   }
 }
 

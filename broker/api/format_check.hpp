@@ -27,6 +27,7 @@ Result<void> needs_of_definition(const HttpRequest& request, FormatVersion versi
 Result<void> needs_of_filter(const HttpRequest& request, FormatVersion version);
 Result<void> needs_of_positions(const HttpRequest& request, FormatVersion version);
 Result<void> needs_of_token(const HttpRequest& request, FormatVersion version);
+Result<void> needs_of_expressions(const HttpRequest& request, FormatVersion version);
 Result<void> needs_of_rule(const HttpRequest& request, FormatVersion version);
 Result<void> needs_of_watch(const HttpRequest& request, FormatVersion version);  // Alert or trip.
 Result<void> needs_of_zone(const HttpRequest& request, FormatVersion version);

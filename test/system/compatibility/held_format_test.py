@@ -1,0 +1,70 @@
+"""What a node accepts while format version 3 is held, and what continues after the rise."""
+
+import json
+import time
+
+import pytest
+
+from command_devices import UNLOCK
+from http_api import ApiClient, client_of, create_token, run_naru, with_api
+from narud_server import STATE_RULE, wait_until
+
+HELD = "max_format_version 3\n"
+SQUARE = [[127, 37], [127.01, 37], [127.01, 37.01], [127, 37.01]]
+TWISTED = [*SQUARE[:2], [127.01, 37.010005], [127.010005, 37.01], SQUARE[3]]
+
+
+def raise_format(node):
+    node.settings = node.settings.replace(HELD, "")
+    node.restart()
+
+
+def requests_with_zone(zone):
+    hour = f"hour(coalesce(at, 0), '{zone}')"
+    condition = f"speed = 0 and weekday(at, '{zone}') < 6"
+    guarded = {**UNLOCK, "guard": {"condition": condition}}
+    rule = {"from": "in/#", "to": "telemetry"}
+    sink = {"from": "telemetry", "kind": "opensearch", "url": "http://127.0.0.1:1"}
+    return [
+        ("PUT", "rules/select", {**rule, "select": f"speed, {hour} as h"}),
+        ("PUT", "rules/key", {**rule, "key": f"it's-${{iso_time(at, '{zone}')}}"}),
+        ("PUT", "sinks/index", {**sink, "index": f"fleet-${{{hour}}}"}),
+        ("PUT", "alerts/night", {"when": f"not ({hour} > 5)"}),
+        ("PUT", "trips/work", {"begin": "speed > 5", "end": condition}),
+        ("POST", "devices/car/commands", guarded),
+        ("POST", "campaigns", {"devices": ["car"], "command": guarded}),
+        ("POST", "campaigns", {"where": condition, "command": UNLOCK, "dry_run": True}),
+    ]
+
+
+def zone_requests(ring, name="Park", wrap=lambda features: features):
+    geometry = {"type": "Polygon", "coordinates": [[*ring, ring[0]]]}
+    feature = {"type": "Feature", "properties": {"name": name}, "geometry": geometry}
+    geojson = wrap({"type": "FeatureCollection", "features": [feature]})
+    return [("PUT", "zones/city", {"geojson": each}) for each in (geojson, json.dumps(geojson))]
+
+
+def test_what_the_earlier_release_cannot_load_waits_for_the_rise(start_broker):
+    node = start_broker(
+        f"{HELD}api_sink_host 127.0.0.1:1", f"stream telemetry\n\n{STATE_RULE}"
+    )
+    earlier = [*requests_with_zone("+09:00"), *zone_requests(SQUARE)]
+    later = [
+        *requests_with_zone("Asia/Seoul"),
+        *zone_requests(TWISTED),
+        *zone_requests(SQUARE, [{"text": "Park", "language": "en"}]),
+        *zone_requests(SQUARE, wrap=lambda each: {"data": {"geofencing_zones": each}}),
+        *zone_requests(SQUARE, wrap=lambda each: {"geography": {"geography_json": each}}),
+    ]
+
+    def expect_accepted(requests):
+        for method, path, body in requests:
+            status, answer = node.api(method, f"/v1/{path}", body)
+            assert status < 300, (body, answer)
+
+    expect_accepted(earlier)
+    for method, path, body in later:
+        status, answer = node.api(method, f"/v1/{path}", body)
+        assert status == 409 and "needs format version 4" in answer["error"], (body, answer)
+    raise_format(node)
+    expect_accepted(later)
