@@ -17,6 +17,7 @@ RequestCaller caller_of_grant(const HttpRequest& request) {
   RequestCaller caller{
       {request.source.empty() ? request.caller : "source:" + request.source, grant.token_id},
       grant.role.empty() || grant.role == name_of(Role::admin)};
+  caller.has_time_range = grant.times.has_value();
   if (grant.commands.empty()) return caller;
   CommandSender& sender = caller.sender;
   sender.is_limited = true;
@@ -76,6 +77,11 @@ Result<Bytes> own_id(const CommandSender& sender, Bytes chosen) {
   if (chosen.size() + suffix.size() <= command_id_max) return chosen + suffix;
   return Error{Errc::invalid, "the id of a token that is limited to command names can have " +
                                   std::to_string(command_id_max - suffix.size()) + " bytes"};
+}
+
+bool may_have_sent_earlier(const HttpRequest& request, const CommandSender& stored) {
+  static_assert(version_of(Feature::token_time_range) >= version_of(Feature::command_senders));
+  return stored.name.empty() && !caller_of(request).has_time_range;
 }
 
 }  // namespace naru::broker

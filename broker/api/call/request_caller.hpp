@@ -17,10 +17,11 @@ struct RequestCaller {
   CommandSender sender;
   bool is_admin = true;
   WallMillis arrived_at = 0;  // At the node that the client asked. 0 unless it was forwarded.
+  bool has_time_range = false;
 
   template <class Archive>
   void fields(Archive& a) {
-    a(sender, is_admin, arrived_at);
+    a(sender, is_admin, arrived_at, has_time_range);
   }
 };
 
@@ -40,5 +41,8 @@ std::optional<HttpResponse> refuse_attached_caller(const HttpRequest& request);
 
 // Returns the id to store for an id that the sender has chosen. See own_ids.hpp.
 Result<Bytes> own_id(const CommandSender& sender, Bytes chosen);
+// Below Feature::command_senders, an id got no suffix. Returns true if the caller may have created
+// an object with this stored sender then, so that the same request repeats it.
+bool may_have_sent_earlier(const HttpRequest& request, const CommandSender& stored);
 
 }  // namespace naru::broker

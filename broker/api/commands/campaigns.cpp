@@ -164,6 +164,21 @@ awaitable<std::optional<HttpResponse>> refuse_used_id(Control* control, const Ca
                             "'; choose another id for the campaign");
 }
 
+// Returns the id to store, or nothing if the record set cannot be read.
+awaitable<std::optional<Bytes>> choose_campaign_id(const Call* call, const CampaignRequest* request,
+                                                   CommandSender sender) {
+  if (request->id.empty()) co_return new_command_id();
+  if (!sender.is_limited) co_return request->id;
+  auto reading = read_campaign(call->control, request->id);
+  const std::optional<Campaign> earlier = co_await std::move(reading);
+  if (!earlier) co_return std::nullopt;
+  if (earlier->digest == campaign_digest(*request) &&
+      may_have_sent_earlier(call->request, earlier->sender))
+    co_return request->id;
+  // The longest id of a campaign leaves room for the suffix.
+  co_return own_id(sender, request->id).value();
+}
+
 // `campaign` is new, or was left in preparation by an earlier attempt of the same request.
 Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices, Json slips) {
   if (auto refusal = refuse_without_memory(*call.control, "a campaign"))
@@ -209,16 +224,17 @@ Answer post_campaign(Call call) {
   auto request = parse_campaign(call.request.body);
   if (!request) co_return refuse(request.error());
   const CommandSender sender = sender_of(call.request, call.control->format().version);
-  // The longest id of a campaign leaves room for the suffix.
-  const Bytes id = request->id.empty() ? new_command_id() : own_id(sender, request->id).value();
-  std::shared_ptr<void> lock = call.campaigns->try_lock(id);
+  auto choosing = choose_campaign_id(&call, &*request, sender);
+  const std::optional<Bytes> id = co_await std::move(choosing);
+  if (!id) co_return not_committed();
+  std::shared_ptr<void> lock = call.campaigns->try_lock(*id);
   for (const Patience patience{call.request, campaign_wait_seconds}; !lock;) {
     if (patience.over()) co_return refuse(503, "the campaign is still being prepared; try again");
     auto pausing = Patience::pause();
     co_await std::move(pausing);
-    lock = call.campaigns->try_lock(id);
+    lock = call.campaigns->try_lock(*id);
   }
-  auto reading = read_campaign(call.control, id);
+  auto reading = read_campaign(call.control, *id);
   std::optional<Campaign> campaign = co_await std::move(reading);
   if (!campaign) co_return not_committed();
   const Bytes digest = campaign_digest(*request);
@@ -304,7 +320,11 @@ Answer cancel_campaign(Call call) {
     const Json json = campaign_json(*campaign, call.control->wall());
     is_cancelled = campaign->stage == Campaign::Stage::cancelled;
     if (is_cancelled) {
-      if (is_withdrawn(*campaign)) co_return reply(json);
+      if (is_withdrawn(*campaign)) {
+        Answer answering = answer_with_totals(call.control, std::move(*campaign));
+        HttpResponse response = co_await std::move(answering);
+        co_return response;
+      }
       auto pausing = Patience::pause();
       co_await std::move(pausing);
       continue;

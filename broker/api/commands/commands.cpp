@@ -60,12 +60,14 @@ bool is_same_payload(BytesView stored, BytesView wanted) {
   return a && b ? is_same_json(*a, *b) : stored == wanted;
 }
 
+bool is_same_command(const GuardedCommand& row, const CommandRequest& wanted) {
+  return row.name == wanted.name && is_same_payload(row.payload, wanted.payload) &&
+         row.group == wanted.group && row.guard == wanted.guard;
+}
+
 // For an id that was there before: the command as it stands, unless this is not a repetition of it.
 HttpResponse answer_again(const GuardedCommand& row, const CommandRequest& wanted) {
-  if (row.name == wanted.name && is_same_payload(row.payload, wanted.payload) &&
-      row.group == wanted.group && row.guard == wanted.guard) {
-    return reply_with(row);
-  }
+  if (is_same_command(row, wanted)) return reply_with(row);
   return refuse(409, "the id '" + row.id + "' is already used by another command, '" + row.name +
                          "' with " + row.payload.substr(0, 200) +
                          (row.group.empty() ? "" : " in group '" + row.group + "'") +
@@ -119,6 +121,13 @@ Answer post_command(Call call) {
   const CommandSender sender = sender_of(call.request, call.control->format().version);
   const Result<Bytes> id =
       wanted->id.empty() ? Result<Bytes>{new_command_id()} : own_id(sender, wanted->id);
+  if (!wanted->id.empty() && sender.is_limited) {
+    auto finding = ask_command(call.control, device, wanted->id);
+    const MaybeCommand earlier = co_await std::move(finding);
+    if (earlier && may_have_sent_earlier(call.request, earlier->sender) &&
+        is_same_command(*earlier, *wanted))
+      co_return reply_with(*earlier);
+  }
   if (!id) co_return refuse(id.error());
   const WallMillis wall = call.control->wall();
   const StoreMillis now = call.control->store_now();

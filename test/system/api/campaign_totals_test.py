@@ -21,6 +21,13 @@ def test_no_command_is_open_once_the_campaign_is_cancelled(broker):
     assert broker.get(path)["totals"]["cancelled"] == 4000
 
 
+def test_the_answer_to_a_cancellation_counts_the_withdrawn_commands(broker):
+    path = start(broker, "withdrawn", ["away1", "away2"])
+    wait_until(lambda: broker.get(path)["totals"]["queued"] == 2, 30)
+    totals = broker.api("DELETE", path)[1]["totals"]
+    assert (totals["queued"], totals["cancelled"]) == (0, 2)
+
+
 def test_a_result_after_the_end_is_counted(broker, join):
     car = take_commands(join(broker, V5, "slow"))
     path = start(broker, "late", ["slow"], expires_s=2)

@@ -68,3 +68,28 @@ def test_what_the_earlier_release_cannot_load_waits_for_the_rise(start_broker):
         assert status == 409 and "needs format version 4" in answer["error"], (body, answer)
     raise_format(node)
     expect_accepted(later)
+
+
+@pytest.mark.parametrize(
+    ("path", "body"),
+    [
+        ("/v1/devices/car/commands", {**UNLOCK, "id": "once"}),
+        ("/v1/campaigns", {"id": "once", "devices": ["car"], "command": UNLOCK}),
+    ],
+    ids=["command", "campaign"],
+)
+def test_a_limited_token_repeats_a_request_across_the_rise(start_broker, path, body):
+    node = start_broker(with_api(HELD))
+    secret = create_token(node, "commander", commands=["unlock"])
+    assert ApiClient(node, secret).post(path, body).expect(201)["id"] == "once"
+    raise_format(node)
+    assert ApiClient(node, secret).post(path, body).expect(200)["id"] == "once"
+
+
+def test_a_token_with_a_range_of_time_repeats_no_request_of_version_3(start_broker):
+    node = start_broker(with_api(HELD))
+    path, body = "/v1/devices/car/commands", {**UNLOCK, "id": "once"}
+    client_of(node, "commander").post(path, body).expect(201)
+    raise_format(node)
+    renter = client_of(node, "commander", commands=["unlock"], **{"from": int(time.time()) * 1000})
+    assert renter.post(path, body).expect(201)["id"].startswith("once-")
