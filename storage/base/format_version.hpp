@@ -73,8 +73,8 @@ enum class Feature : std::uint8_t {
   gateways,
   loss_times,  // A replicated lane can use its offsets again after a forced removal.
   fix_doubts,  // Only the step that merges a wrong position knows that it is no fix.
-  // Late samples give no events. A trip starts at its first fix, and only a timer finds its
-  // silence.
+  // Late samples give no events. A trip starts at its first fix, and its silence counts from the
+  // device's newest value.
   watch_details,
   element_keys,
   packed_zones,

@@ -4,6 +4,7 @@
 #include "broker/fleet/alert/alert_step.hpp"
 #include "broker/fleet/alert/gap_filling.hpp"
 #include "broker/fleet/alert/open_trip.hpp"
+#include "broker/fleet/alert/trip_step.hpp"
 #include "broker/fleet/alert/watch_step.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/leader/device_event.hpp"
@@ -147,9 +148,16 @@ void LaneAlerts::run_waiting(LaneState& lane, BytesView device, WatchDraft& draf
 
 bool LaneAlerts::is_ordinary(LaneState& lane, BytesView device, const SampleNote& sample,
                              const ReplacedValues& replaced) const {
-  if (!stores_details()) return true;
   const WatchRows rows = rows_of(lane, device);
   const WallMillis at = sample.stamp.at;
+  const auto may_have_ended = [&](const CompiledDefinition& trip) {
+    return trip.silent_ms != 0 && at - std::min(at, replaced.oldest_at) > trip.silent_ms;
+  };
+  // Only prepare() can find the silence of such a trip.
+  if (std::ranges::any_of(definitions().trips(), may_have_ended) &&
+      std::ranges::count(rows.load_watch().trips.open, 0, &OpenTrip::heard_at) != 0)
+    return false;
+  if (!stores_details()) return true;
   const TimelineRow timeline = rows.load_timeline();
   if (!sample.is_device_time && timeline.usual_ms == 0) return true;
   if (timeline.waiting_rows != 0 || !is_usual_sample(timeline, replaced, at)) return false;
@@ -164,6 +172,13 @@ void LaneAlerts::prepare(LaneState& lane, BytesView device, const DeviceState& s
   if (values.empty()) return;
   const ReplacedValues replaced = state.reported.replaced_by(values);
   sample.compare(replaced, context_.wall - std::min(context_.wall, state.updated_at));
+  for (OpenTrip& trip : draft.watch.trips.open) {
+    const auto* const definition =
+        trip.heard_at == 0 ? definitions().find(trip.definition) : nullptr;
+    if (definition == nullptr) continue;
+    reading_.read(definitions(), state.reported, state.fixes, sample.stamp.at);
+    trip.heard_at = latest_heard_at(*definition, trip, reading_, context_.wall);
+  }
   if (!stores_details()) return;
   BacklogStep{context_of(lane, device), reading_, draft.watch, load_backlog(lane, device, draft)}
       .before_merge(state, values, replaced, sample);

@@ -169,21 +169,23 @@ bool measure_trip(DefinitionStep& step, OpenTrip& trip, const TripSample& sample
   if (step.sample->is_undated && !std::exchange(trip.is_undated, true)) is_changed = true;
   const bool goes_on =
       !is_stopped && (distances() != before || shows_activity(step, trip.last.has_value()));
-  if (goes_on && step.context.stores_details && sample.at > trip.heard_at) {
+  if (goes_on && sample.at > trip.heard_at) {
     trip.heard_at = sample.at;
-    is_changed = true;
+    if (step.context.stores_details) is_changed = true;
   }
   if (is_changed) step.watch.has_changed_trips = true;
   return goes_on;
 }
 
-void end_silent_trip(DefinitionStep& step, const OpenTrip& trip) {
+void end_silent_trip(DefinitionStep& step, OpenTrip& trip) {
   const CompiledDefinition& definition = step.definition();
   const bool is_over =
       step.sample != nullptr
           ? trip.heard_at != 0 && step.sample->stamp.at > trip.heard_at + definition.silent_ms
           : step.watch.run_timer(definition.id, definition.silent_ms, step.context.uptime);
   if (!is_over) return;
+  if (trip.heard_at == 0)
+    trip.heard_at = latest_heard_at(definition, trip, step.reading, step.context.wall);
   const bool has_reported =
       trip.last && step.reading.newest_at() > trip.heard_at &&
       (!step.reading.position() || step.reading.position_at() <= trip.heard_at);
@@ -192,11 +194,20 @@ void end_silent_trip(DefinitionStep& step, const OpenTrip& trip) {
 
 }  // namespace
 
+WallMillis latest_heard_at(const CompiledDefinition& definition, const OpenTrip& trip,
+                           const StateReading& before, WallMillis now) {
+  WallMillis newest = definition.condition_inputs == 0 ? before.newest_at() : before.position_at();
+  for (const std::size_t input : definition.inputs)
+    newest = std::max(newest, before.field(input).at);
+  if (trip.last && before.position()) newest = std::min(newest, before.position_at() + recent_ms);
+  return std::max(trip.started_at, std::min(newest, now));
+}
+
 void pass_trip_time(DefinitionStep& step) {
   const CompiledDefinition& definition = step.definition();
   const bool has_new_tags = step.sample != nullptr && step.sample->kind == SampleNote::Kind::tags;
   const auto stop = has_new_tags ? std::nullopt : step.take_lasted();
-  const OpenTrip* const trip = step.watch.find_trip(definition.name);
+  OpenTrip* const trip = step.watch.find_trip(definition.name);
   if (trip == nullptr) return;
   if (stop) return finish_trip(step, TripEnd::stopped, stop->since);
   if (step.sample != nullptr && !trip->tags.empty() && trip->tags != step.describe_tags(step.now()))

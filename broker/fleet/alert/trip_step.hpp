@@ -15,6 +15,10 @@
 
 namespace naru::broker {
 
+// Below Feature::watch_details, a stored trip lacks OpenTrip::heard_at. Returns the latest time
+// that it can have, by the state before the next sample.
+WallMillis latest_heard_at(const CompiledDefinition& definition, const OpenTrip& trip,
+                           const StateReading& before, WallMillis now);
 // Ends the trip if it was over before the sample, or before now.
 void pass_trip_time(DefinitionStep& step);
 // REQUIRES: the step has a sample.

@@ -93,3 +93,37 @@ def test_a_token_with_a_range_of_time_repeats_no_request_of_version_3(start_brok
     raise_format(node)
     renter = client_of(node, "commander", commands=["unlock"], **{"from": int(time.time()) * 1000})
     assert renter.post(path, body).expect(201)["id"].startswith("once-")
+
+
+def test_a_trip_without_fixes_ends_at_its_last_speed(start_broker, join):
+    node = start_broker(HELD, f"{STATE_RULE}time at\n\ntrip drive\nbegin speed > 5\n")
+    client, begin = join(node), int(time.time()) - 200
+    for second, field in (0, "speed"), (160, "speed"), (180, "battery"):
+        client.publish("vehicles/car/telemetry", json.dumps({"at": begin + second, field: 40}), 1)
+    node.sections += "silent 1s\n"
+    raise_format(node)
+    [trip] = wait_until(lambda: node.get("/v1/devices/car/trips?from=0")["trips"], 90, "the trip")
+    assert (trip["ended_at"] - trip["started_at"], trip["reason"]) == (160_000, "silence")
+
+
+@pytest.mark.parametrize("rises", [False, True])
+@pytest.mark.parametrize("has_fix", [False, True])
+def test_a_trip_of_version_3_ends_at_its_silence(start_broker, join, rises, has_fix):
+    node = start_broker(HELD, f"{STATE_RULE}time at\n\ntrip drive\nbegin speed > 5\n")
+    begin = int(time.time()) - 11 * 3600
+
+    def drive(seconds, speed=40):
+        client = join(node)
+        for second in seconds:
+            fix = {"lat": 37 + min(second, 2000) / 1e4, "lon": 127} if has_fix else {}
+            report = json.dumps({"at": begin + second, "speed": speed, **fix})
+            assert client.publish("vehicles/car/telemetry", report, 1).code < 0x80
+
+    drive(range(0, 1801, 300))
+    if rises:
+        raise_format(node)
+    drive([36_000, 36_010])
+    drive([36_020], speed=0)
+    trips = node.get("/v1/devices/car/trips?from=0")["trips"]
+    spans = [(each["started_at"] / 1000 - begin, each["ended_at"] / 1000 - begin) for each in trips]
+    assert sorted(spans) == [(0, 1800), (36_000, 36_020)]
