@@ -95,6 +95,17 @@ def test_a_token_with_a_range_of_time_repeats_no_request_of_version_3(start_brok
     assert renter.post(path, body).expect(201)["id"].startswith("once-")
 
 
+def test_a_revocation_says_that_it_cannot_cancel_commands(start_broker):
+    node = start_broker(with_api(HELD))
+    client_of(node, "commander", "stolen").post("/v1/devices/car/commands", UNLOCK).expect(201)
+    done = run_naru(node, "token", "revoke", "stolen", "--cancel-commands")
+    assert done.returncode == 1 and "stay in force" in done.stderr and "version 4" in done.stderr
+    assert node.get("/v1/tokens")["tokens"] == []
+    raise_format(node)
+    create_token(node, "commander", "unused")
+    assert run_naru(node, "token", "revoke", "unused", "--cancel-commands").returncode == 0
+
+
 def test_a_trip_without_fixes_ends_at_its_last_speed(start_broker, join):
     node = start_broker(HELD, f"{STATE_RULE}time at\n\ntrip drive\nbegin speed > 5\n")
     client, begin = join(node), int(time.time()) - 200

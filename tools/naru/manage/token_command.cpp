@@ -109,6 +109,14 @@ Outcome revoke_token(ControlClient& broker, bool json, const TokenOptions& optio
     }
     (*answer)["cancelled"] = *cancelled;
     if (!json) print(cancelled_text(*cancelled));
+  } else if (options.cancels_commands) {
+    // A broker that stores no senders reports no open commands either.
+    const auto listed =
+        broker.call({.path = "/v1/commands?limit=1&sender=" + percent_encode(sender.sender)});
+    if (!listed) {
+      print_error("the token is revoked, but its commands stay in force; cancel them by their ids");
+      return listed.error();
+    }
   }
   if (json) print_json(*answer);
   return ExitCode::done;
