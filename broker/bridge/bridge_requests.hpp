@@ -34,9 +34,22 @@ struct ClientQuery {
 };
 
 struct ClientSurvey {
+  // Of the subscribers to a command: the most levels that one of their filters has before a `#`.
+  struct FilterDepths {
+    std::size_t ready = 0, offline = 0;
+  };
+
+  // A logger must not use up the command of a program that is offline.
+  bool is_ready(const Bytes& device) const {
+    const auto found = depths.find(device);
+    return ready.contains(device) &&
+           (found == depths.end() || found->second.ready >= found->second.offline);
+  }
+
   // By client id: its connection, and whether it subscribes to its delta.
   std::map<Bytes, std::pair<std::uint64_t, bool>> clients;
-  std::set<Bytes> ready;    // The devices whose next command a client would take now.
+  std::set<Bytes> ready;  // The devices whose next command a client would take now.
+  std::map<Bytes, FilterDepths> depths{};  // By device, unless its command's topic is reserved.
   std::uint64_t drops = 0;  // Since the start, of messages that may have been for a bridge.
 };
 

@@ -261,7 +261,7 @@ void CommandRelay::on_survey(ClientSurvey survey, Instant now) {
   }
   attached_ = std::move(survey.clients);
   for (auto& [name, device] : devices_) {
-    if (now >= device.next_request_at && !handed_.contains(name) && survey.ready.contains(name))
+    if (now >= device.next_request_at && !handed_.contains(name) && survey.is_ready(name))
       request_next(name, device, now);
   }
 }

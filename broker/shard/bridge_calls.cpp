@@ -16,11 +16,15 @@ Session* session_of_connection(ShardCore& core, const Connection& c) {
   return c.is_persistent() ? core.lanes().lane(c.lane).find_session(c.session) : nullptr;
 }
 
+const FilterList& filters_of_connection(ShardCore& core, const Connection& c) {
+  const Session* const session = session_of_connection(core, c);
+  return session != nullptr ? session->filters : c.subscriptions.filters;
+}
+
 // Returns the QoS, at most 1, or nothing if the client has not subscribed.
 std::optional<std::uint8_t> subscribed_qos(ShardCore& core, const Connection& c, BytesView topic) {
-  const Session* const session = session_of_connection(core, c);
   std::optional<std::uint8_t> qos;
-  for (const FilterView& row : session != nullptr ? session->filters : c.subscriptions.filters) {
+  for (const FilterView& row : filters_of_connection(core, c)) {
     if (brings_command(row, topic)) return 1;
     // A logger on `#` acknowledges nothing, and must not use the command up.
     if (row.filter != "#" && mqtt::filter_matches(row.filter, topic)) qos = 0;
@@ -68,6 +72,31 @@ std::vector<std::pair<const Connection*, std::uint8_t>> find_takers(
   return takers;
 }
 
+// See ClientSurvey::FilterDepths.
+std::size_t filter_depth(const FilterList& filters, BytesView topic) {
+  std::size_t depth = 0;
+  for (const FilterView& row : filters) {
+    if (!mqtt::filter_matches(row.filter, topic)) continue;
+    const auto separators = static_cast<std::size_t>(std::ranges::count(row.filter, '/'));
+    depth = std::max(depth, separators + (row.filter.ends_with('#') ? 0 : 1));
+  }
+  return depth;
+}
+
+std::size_t offline_filter_depth(ShardCore& core, BytesView topic) {
+  const std::vector<Bytes>& bridges = core.settings().bridge_clients;
+  std::size_t depth = 0;
+  core.lanes().each_lane([&](const LaneState& lane) {
+    for (const auto& [id, client] : lane.clients()) {
+      const Session* const session = client.session.get();
+      if (session != nullptr && !session->group && session->connection == 0 &&
+          any_brings_command(session->filters, topic) && std::ranges::count(bridges, id) == 0)
+        depth = std::max(depth, filter_depth(session->filters, topic));
+    }
+  });
+  return depth;
+}
+
 storage::MessageView view_of_bridged(ShardCore& core, const BridgeMessage& message) {
   const LaneContext& context = core.lanes().context();
   storage::MessageView view;
@@ -103,7 +132,13 @@ void survey_clients(ShardCore& core, const ClientQuery& query, ClientSurvey& sur
   for (const auto& [device, topic] : query.commands) {
     storage::MessageView command;
     command.topic = topic;
-    if (!find_takers(core, device, command).empty()) survey.ready.insert(device);
+    const auto takers = find_takers(core, device, command);
+    if (!takers.empty()) survey.ready.insert(device);
+    if (is_command(core.settings().reserved_prefix(), false, topic)) continue;
+    ClientSurvey::FilterDepths& depths = survey.depths[device];
+    depths.offline = std::max(depths.offline, offline_filter_depth(core, topic));
+    for (const auto& [c, qos] : takers)
+      depths.ready = std::max(depths.ready, filter_depth(filters_of_connection(core, *c), topic));
   }
 }
 

@@ -109,6 +109,25 @@ def test_without_commands_any_subscriber_gets_them(centre, start_pi, join):
     await_command(centre, "car1", "c", "succeeded")
 
 
+def test_a_logger_does_not_use_up_the_command_of_an_offline_program(centre, start_pi, join):
+    renaming = LINES.replace("vehicles/+/commands/+ in 1", "commands/+ in 1 local/ vehicles/car1/")
+    pi = start_pi(centre.port, renaming, "shards 2")
+    for name, subscription in ("lock", "local/commands/+"), ("old-logger", "#"):
+        offline = join(pi, V5, name, **keep(V5))
+        offline.subscribe(subscription, 1)
+        offline.disconnect()
+        wait_until(lambda name=name: pi.is_disconnected(name))
+    logger = join(pi)
+    logger.subscribe("local/#", 1)
+    send_command(centre, "car1", "c")
+    await_command(centre, "car1", "c", "sent")
+    let_pass(1)
+    assert not let_quiet(logger)
+    for client in join(pi, V5, "lock", **keep(V5)), logger:
+        assert client.take().topic == "local/commands/c"
+    await_command(centre, "car1", "c", "delivered")
+
+
 @DEVICES
 def test_the_centre_keeps_the_state(centre, pi, join, device):
     centre.api("PATCH", f"/v1/devices/{device}/state", {"desired": {"heat": 21}})
