@@ -46,6 +46,18 @@ bool is_other_half(const StateLeaf& first, const StateLeaf& second) {
          std::max(first.at, second.at) <= std::min(first.at, second.at) + signal_spread_ms;
 }
 
+// Below Feature::fix_doubts no doubt is stored, but the state still has the report's flag.
+bool is_stored_as_invalid(const StateLeaves& reported, WallMillis at) {
+  const auto is_flag = [at](const StateLeaf& leaf) {
+    return leaf.at == at && leaf.value == "false" &&
+           position_field(leaf.path) == PositionField::validity;
+  };
+  if (std::ranges::none_of(reported, is_flag)) return false;
+  StateLeaves report = reported;
+  std::erase_if(report, [at](const StateLeaf& leaf) { return leaf.at != at; });
+  return calls_position_invalid(report);
+}
+
 }  // namespace
 
 bool can_drive(GeoPoint from, GeoPoint to, std::uint64_t millis) {
@@ -143,7 +155,8 @@ std::optional<GeoPosition> FixFilter::newest(std::optional<GeoPosition> coordina
 
 std::optional<CurrentFix> FixFilter::current(const StateLeaves& reported, WallMillis now) const {
   const std::optional<CurrentFix> fix = find_current_fix(reported, last);
-  return fix && doubts(fix->at(), now) ? std::nullopt : fix;
+  return fix && (doubts(fix->at(), now) || is_stored_as_invalid(reported, fix->at())) ? std::nullopt
+                                                                                      : fix;
 }
 
 bool OrdinaryMove::add(BytesView path, BytesView old_value, BytesView value,

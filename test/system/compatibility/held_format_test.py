@@ -106,6 +106,19 @@ def test_a_revocation_says_that_it_cannot_cancel_commands(start_broker):
     assert run_naru(node, "token", "revoke", "unused", "--cancel-commands").returncode == 0
 
 
+@pytest.mark.parametrize("rises", [False, True])
+def test_an_invalid_position_of_version_3_is_in_no_zone(start_broker, join, rises):
+    node = start_broker(HELD, STATE_RULE)
+    assert node.api("PUT", "/v1/zones/city", zone_requests(SQUARE)[0][2])[0] == 201
+    for car, is_valid in ("fixed", True), ("lost", False):
+        report = json.dumps({"lat": 37.005, "lon": 127.005, "valid": is_valid})
+        join(node).publish(f"vehicles/{car}/telemetry", report, 1)
+    if rises:
+        raise_format(node)
+    found = node.get("/v1/devices?where=in_zone('city')")["devices"]
+    assert [each["id"] for each in found] == ["fixed"]
+
+
 def test_a_trip_without_fixes_ends_at_its_last_speed(start_broker, join):
     node = start_broker(HELD, f"{STATE_RULE}time at\n\ntrip drive\nbegin speed > 5\n")
     client, begin = join(node), int(time.time()) - 200
