@@ -56,9 +56,15 @@ def use_alerts(node):
         publish_report(car, {"speed": 0, "lat": 37.999, "lon": 127})
     events = node.get(f"/v1/devices/car/events?from={alert['acknowledged_at'] + 1}")["events"]
     assert [(each["event"], each.get("reason")) for each in events] == [("cleared", None)]
-    (trip,) = node.get("/v1/devices/car/trips")["trips"]
-    assert (trip["start"]["lat"], trip["top_speed"]) == (37.999, 70)
-    assert 660 < trip["distance_m"] < 670  # 0.006 degrees of latitude.
+    trips = sorted(node.get("/v1/devices/car/trips")["trips"], key=lambda each: each["started_at"])
+    # The trip of an archive has ended after 15 minutes of silence.
+    is_archive = events[0]["at"] - alert["acknowledged_at"] > 900_000
+    assert [(each["start"]["lat"], each["top_speed"], each["reason"]) for each in trips] == (
+        [(37.999, 70, "silence"), (38.001, 40, "stopped")]
+        if is_archive
+        else [(37.999, 70, "stopped")]
+    )
+    assert 660 < sum(each["distance_m"] for each in trips) < 670  # 0.006 degrees of latitude.
 
 
 if __name__ == "__main__":

@@ -21,6 +21,6 @@ def test_stream_packs_and_state_changes_are_read(kind, servers):
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_stored_alerts_and_trips_continue_and_erased_records_stay_erased(kind, servers):
+def test_stored_alerts_and_trips_are_whole_and_erased_records_stay_erased(kind, servers):
     with opened_archive(ALERT_STEM, kind, servers) as (node, _):
         use_alerts(node)
