@@ -14,13 +14,6 @@ set(NARU_SANITIZE "" CACHE STRING "Sanitizers, as -fsanitize takes them")
 option(NARU_WERROR "Treat compiler warnings as errors" OFF)
 option(NARU_FUZZ "Build the libFuzzer targets (clang)" OFF)
 
-find_program(CCACHE_PROGRAM ccache)
-if(CCACHE_PROGRAM)
-  # What one clone has compiled serves every other clone on the machine.
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}
-      CCACHE_NOHASHDIR=1 CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE_PROGRAM})
-endif()
-
 find_package(Boost 1.81 REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(Threads REQUIRED)

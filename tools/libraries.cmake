@@ -4,6 +4,13 @@
 # file that sees a ShardCore. So a library is one translation unit, and shares a precompiled header
 # with its neighbours. The fuzz build uses neither, so there each file must include what it uses.
 
+find_program(CCACHE_PROGRAM ccache)
+if(CCACHE_PROGRAM)
+  # What one clone has compiled serves every other clone on the machine.
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}
+      CCACHE_NOHASHDIR=1 CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE_PROGRAM})
+endif()
+
 include_directories(${PROJECT_SOURCE_DIR})
 link_libraries(Boost::headers)
 add_compile_definitions(BOOST_ASIO_SEPARATE_COMPILATION BOOST_ASIO_NO_DEPRECATED)
@@ -34,6 +41,12 @@ function(precompiled_header name)
   foreach(target pch_${name} pch_${name}_cold)
     add_library(${target} OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/empty.cpp)
     target_precompile_headers(${target} PRIVATE ${STANDARD_HEADERS} ${ARGN})
+    if(CCACHE_PROGRAM)
+      # For `#pragma once`, g++ recognizes a precompiled file by its exact bytes. So ccache must
+      # compare the files, and not the preprocessor's output, which hides an edited comment.
+      set_property(TARGET ${target} PROPERTY CXX_COMPILER_LAUNCHER
+                   ${CMAKE_COMMAND} -E env CCACHE_DEPEND=1 ${CMAKE_CXX_COMPILER_LAUNCHER})
+    endif()
   endforeach()
   optimize_less(pch_${name}_cold)
 endfunction()

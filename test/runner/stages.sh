@@ -53,7 +53,7 @@ stage_tidy() {
   tools/tidy && tools/check_markdown.py && test/spec/conformance.py &&
     test/spec/planted_deviations.py --check &&
     run_pytest 0 test/tidy_test.py test/check_markdown_test.py test/lint_test.py test/spec \
-      test/reading_order_test.py
+      test/reading_order_test.py test/compiler_cache_test.py
 }
 
 stage_format() {
