@@ -51,6 +51,18 @@ struct TimelineRow {
   }
 };
 
+// The fix to which a live trip has measured its straight line across a gap. A standing vehicle's
+// fixes do not count, so it need not be the first one after the gap.
+struct GapCrossing {
+  Bytes trip;
+  GeoPosition fix;
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(trip, fix);
+  }
+};
+
 // A time without samples for some definitions, with their watch as it was at its start.
 struct Gap {
   WallMillis reached = 0;  // The sample before the gap, and later the last one that has filled it.
@@ -75,7 +87,7 @@ struct Gap {
   TripState joined;
 
   // Since `to`.
-  std::optional<GeoPosition> first_fix{};
+  std::vector<GapCrossing> crossings{};
   std::vector<Bytes> undecided{};  // The alerts whose condition has been null all the time.
   // The alerts whose condition was null for this span, and has then started its `for`.
   std::vector<WatchSpan> resumed{};
@@ -87,7 +99,7 @@ struct Gap {
   template <class Archive>
   void fields(Archive& a) {
     a(reached, to, step_ms, definitions, is_filling, values, fixes.last, fixes.doubt, alerts, trips,
-      held, last_sample, open_alerts, joined, sealed, first_fix, undecided, resumed);
+      held, last_sample, open_alerts, joined, sealed, crossings, undecided, resumed);
   }
 };
 

@@ -197,6 +197,11 @@ bool is_usual_sample(const TimelineRow& timeline, const ReplacedValues& replaced
                                          std::max(timeline.usual_ms, usual_ms_min);
 }
 
+bool may_change_gaps(const TimelineRow& timeline, const DeviceWatch& live) {
+  return timeline.has_undecided ||
+         (timeline.usual_ms != 0 && live.longest_step_ms > step_ms_of(timeline));
+}
+
 bool gap_overlaps(const Gap& gap, WallMillis from, WallMillis to) {
   const auto is_within = [=](const auto& value) { return value.at >= from && value.at <= to; };
   const auto has = [&](const auto& value) { return value && is_within(*value); };
@@ -206,7 +211,7 @@ bool gap_overlaps(const Gap& gap, WallMillis from, WallMillis to) {
   };
   const auto is_parked = [&](const Parking& each) { return has(each.place) || has(each.odometer); };
   using std::ranges::any_of;
-  if (has(gap.first_fix)) return true;
+  if (any_of(gap.crossings, is_within, &GapCrossing::fix)) return true;
   return from <= last_signal_at(gap) &&
          (gap.reached <= to || any_of(gap.values.leaves(), is_within) || has(gap.fixes.last) ||
           any_of(gap.alerts.open, quotes) || any_of(gap.alerts.pending, quotes) ||

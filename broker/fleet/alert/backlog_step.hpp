@@ -36,6 +36,9 @@ struct Backlog {
 // Returns true if a sample that replaces these values needs no BacklogStep.
 bool is_usual_sample(const TimelineRow& timeline, const ReplacedValues& replaced, WallMillis at);
 
+// For a usual sample that the live watch has seen: returns true if it needs follow_gaps().
+bool may_change_gaps(const TimelineRow& timeline, const DeviceWatch& live);
+
 // Returns true if the gap spans one of these times, or holds a value that was measured then.
 bool gap_overlaps(const Gap& gap, WallMillis from, WallMillis to);
 

@@ -107,6 +107,7 @@ struct DeviceWatch {
   Coverage coverage{};
   // Each is set when its row has to be written.
   bool has_changed_alerts = false, has_changed_trips = false;
+  std::uint64_t longest_step_ms = 0;  // Between two fixes that a trip has just measured.
 
   // Starts the timer unless it runs. Returns true if its deadline has come.
   bool run_timer(std::uint64_t definition, std::uint64_t duration_ms, UptimeMillis now);

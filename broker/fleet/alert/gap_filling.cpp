@@ -64,15 +64,13 @@ void copy_alert(std::uint64_t definition, const AlertState& from, AlertState& to
 }
 
 // Returns true if the gap has changed.
-bool note_first_fix(Gap& gap, const StateReading& reading) {
-  const std::optional<GeoPoint>& fix = reading.position();
-  if (!fix || reading.position_at() < gap.to || gap.first_fix) return false;
-  gap.first_fix = trip_place(*fix, reading.position_at());
+bool note_crossing(Gap& gap, const OpenTrip& trip) {
+  if (!trip.last || trip.last->at < gap.to ||
+      std::ranges::count(gap.definitions, trip.definition) == 0 ||
+      std::ranges::count(gap.crossings, trip.name, &GapCrossing::trip) != 0)
+    return false;
+  gap.crossings.push_back({trip.name, *trip.last});
   return true;
-}
-
-GeoPoint fix_after(const Gap& gap, const GeoPosition& late) {
-  return gap.first_fix && late.at < gap.to ? gap.first_fix->point() : late.point();
 }
 
 void take_distances(OpenTrip& trip, const OpenTrip& counted) {
@@ -89,7 +87,9 @@ void measure_from_place(OpenTrip& trip, const GeoPosition& from, const GeoPositi
     trip.last = late;
     trip.distance_mm = 0;
   } else {
-    const auto mm_from = [next = fix_after(gap, late)](const GeoPosition& place) {
+    const auto crossing = std::ranges::find(gap.crossings, trip.name, &GapCrossing::trip);
+    const GeoPoint next = (crossing != gap.crossings.end() ? crossing->fix : late).point();
+    const auto mm_from = [next](const GeoPosition& place) {
       return static_cast<std::uint64_t>(std::llround(1000 * metres_between(place.point(), next)));
     };
     trip.distance_mm = less_or_zero(trip.distance_mm + mm_from(late), mm_from(from));
@@ -159,8 +159,9 @@ void follow_gaps(const WatchContext& context, const StateReading& reading, Devic
                  Backlog& backlog) {
   for (std::vector<Gap>* const gaps : {&backlog.opened, &backlog.row.gaps}) {
     for (Gap& gap : *gaps) {
-      if (!context.set.trips().empty() && note_first_fix(gap, reading))
-        backlog.has_changed_gaps = true;
+      for (const OpenTrip& trip : live.trips.open) {
+        if (note_crossing(gap, trip)) backlog.has_changed_gaps = true;
+      }
       if (follow_undecided(context, reading, live, gap, gaps == &backlog.opened))
         backlog.has_changed_gaps = true;
     }

@@ -26,7 +26,7 @@ WallMillis last_signal_at(const Gap& gap);
 WallMillis episode_resumes_by(const Gap& gap, BytesView alert);
 
 // Call when the live watch has seen a sample, with its reading. Notes in each gap the alerts whose
-// condition has been null since its end, and the first fix after it.
+// condition has been null since its end, and the trips that have crossed it.
 void follow_gaps(const WatchContext& context, const StateReading& reading, DeviceWatch& live,
                  Backlog& backlog);
 // Call when `filled` has run. Gives later gaps the alerts that it has decided, and keeps earlier

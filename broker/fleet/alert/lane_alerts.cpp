@@ -200,7 +200,7 @@ void LaneAlerts::on_logged_report(LaneState& lane, BytesView device, const Sampl
                 sample.stamp.at, remember(lane.lane(), device).fix);
   WatchDraft draft = load(lane, device);
   WatchStep{context, reading_, draft.watch}.on_sample(sample);
-  if (rows_of(lane, device).load_timeline().has_undecided)
+  if (may_change_gaps(rows_of(lane, device).load_timeline(), draft.watch))
     follow_gaps(context, reading_, draft.watch, load_backlog(lane, device, draft));
   store(lane, device, std::move(draft), unit);
 }

@@ -162,7 +162,10 @@ bool measure_trip(DefinitionStep& step, OpenTrip& trip, const TripSample& sample
   const PendingCondition* const stop = step.watch.find_pending(trip.definition);
   const bool is_stopped = stop != nullptr && ends != false && !belongs_to_stop(step, *stop);
   if (stop != nullptr && ends == false) leave_out_early_fixes(step, sample);
+  const WallMillis fixed_at = trip.last ? trip.last->at : sample.position_at;
   bool is_changed = !is_stopped && extend_trip(trip, sample, ends == true);
+  if (trip.last && trip.last->at > fixed_at + step.watch.longest_step_ms)
+    step.watch.longest_step_ms = trip.last->at - fixed_at;
   if (counted_from != 0 && trip.counted_from > counted_from)
     step.watch.coverage.unseen.push_back({trip.name, counted_from, trip.counted_from});
   if (read_odometer(trip, sample)) is_changed = true;

@@ -104,6 +104,23 @@ def test_a_gap_ends_without_a_fix_or_an_odometer(car, trip, ahead, has_parked):
     car.expect_trips(*([3000, 1500] if has_parked else [5250]))
 
 
+@pytest.mark.parametrize("way_back, lacks", [(146, ""), (50, "speed")], ids=["round", "no-speed"])
+@pytest.mark.parametrize("step", [300, -300])
+@pytest.mark.parametrize("pause", [1, 5])
+def test_an_upload_moves_the_start_of_the_next_trip(car, way_back, lacks, step, pause):
+    car.send(car.park(3))
+    late = car.go(10) + car.go(10, -way_back) + car.park(35)
+    car.upload(without(car.park(pause), lacks) + car.go(1, step) + car.go(2, -step) + late)
+    car.expect_trips(1500 + 10 * way_back, 900)
+
+
+def test_an_upload_corrects_a_trip_that_has_stood_at_the_end_of_its_gap(car):
+    car.send(car.park(3) + car.go(4))
+    late = car.go(20)
+    car.upload(car.park(1, **NO_FIX) + car.park(5) + car.go(1, -300) + car.go(3) + late)
+    car.expect_trips(car.driven)
+
+
 @pytest.mark.parametrize("lacks", ["speed", "ts"])
 def test_a_gap_ends_without_a_speed_or_a_time(car, lacks):
     car.send(car.park(3))

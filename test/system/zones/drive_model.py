@@ -154,7 +154,7 @@ class Car:
     def end_trip(self, reason):
         trip, self.trip = self.trip, None
         self.trips.append((trip["start"], trip["stop"] or trip["heard"], reason, trip["top"],
-                           trip["metres"]))
+                           sum(map(metres_on_earth, trip["way"], trip["way"][1:]))))
         self.was_cut = not trip["stop"]
 
     def wait(self, sample):
@@ -206,7 +206,8 @@ class Car:
         speed, now = sample.get("speed"), sample["at"]
         step = metres_on_earth(self.place, fix) if fix and self.place else 0
         if not self.trip and speed and (fix or not self.was_cut):
-            self.trip = {"start": now, "heard": now, "stop": None, "top": 0, "metres": 0}
+            self.trip = {"start": now, "heard": now, "stop": None, "top": 0,
+                         "way": [self.place] if self.place else []}
         trip = self.trip
         if not trip:
             self.was_cut = self.was_cut and speed != 0
@@ -219,13 +220,19 @@ class Car:
         trip["stop"] = now if stands else None
         trip["top"] = max(trip["top"], speed or 0)
         trip["has_moved"] = trip.get("has_moved") or speed
-        arrives = stands and speed is None and trip["metres"]
+        arrives = stands and speed is None and len(trip["way"]) > 1
         is_step = fix and (trip["has_moved"] or arrives or step >= (200 if speed == 0 else 50))
         if is_step:
-            trip["metres"] += step
+            trip["way"].append(fix)
             trip["has_moved"], self.place = speed, fix
         if is_step or (fix and speed is not None):
             trip["heard"] = now
+
+    def start_at(self, place):
+        """The open trip, or else the next one, starts at the newer of two parking places."""
+        way = self.trip["way"] if self.trip else [self.place]
+        way[0] = max(way[0], place, key=lambda fix: fix["at"])
+        self.place = way[-1]
 
     def stands(self):
         """If the speed is null, the fixes decide."""
@@ -287,8 +294,7 @@ def results(drive, zones, delay=None):
     raised |= {alert for alert, (_, is_open) in car.first_result.items() if is_open}
     events, car.events = sorted(car.events), []
     late_events = sorted(late_pairs(then.events, raised, car, newest["at"]))
-    if not sooner:  # The next trip starts at the newer of the two parking places.
-        car.place = max(car.place, then.place, key=lambda fix: fix["at"])
+    car.start_at(then.place)
     for sample in later[len(sooner):]:
         car.take(sample, zones)
     return events + sorted(car.events), late_events, car.trips, then.trips
