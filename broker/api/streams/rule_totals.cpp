@@ -36,6 +36,7 @@ void add_counts(std::vector<RuleTotals>& total, const std::vector<RuleTotals>& p
     same->counts.lookup_misses += each.counts.lookup_misses;
     same->counts.odd_fields += each.counts.odd_fields;
     same->counts.unknown_fields += each.counts.unknown_fields;
+    same->counts.dead_again += each.counts.dead_again;
   }
 }
 

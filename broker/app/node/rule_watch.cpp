@@ -10,7 +10,10 @@ void RuleWatch::update(const std::vector<RuleTotals>& rules, Instant now) {
   constexpr Seconds quiet_max{600};
   std::map<Bytes, Watched> before = std::exchange(rules_, {});
   for (const RuleTotals& rule : rules) {
-    const RuleCounts& counts = rule.counts;
+    // Old dead letters that fail again say nothing about the present messages.
+    RuleCounts counts = rule.counts;
+    counts.matched -= counts.dead_again;
+    counts.dead_letters -= counts.dead_again;
     Watched& watched = rules_[rule.name] = before[rule.name];
     const bool was_rejecting = watched.is_rejecting;
     // A rule that is created again counts from 0.

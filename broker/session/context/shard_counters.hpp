@@ -59,6 +59,7 @@ struct RuleCounts {
   std::uint64_t skipped = 0;      // By a state rule, because they were no JSON object.
   std::uint64_t lookup_misses = 0, odd_fields = 0,
                 unknown_fields = 0;  // Messages; see RuleFindings.
+  std::uint64_t dead_again = 0;      // Of `dead_letters`, those that a redrive has repeated.
 };
 
 }  // namespace naru::broker

@@ -331,7 +331,9 @@ void RuleEngine::redrive(const DeadLetter& letter) {
     outcome.head.evidence = outcome.head.evidence.within({});
     return appends_.push_back(append_of(*rule, std::move(outcome), letter.message, Repeat::none));
   }
+  const std::uint64_t dead_before = counts_[place].dead_letters;
   ask(place, letter.message, MessageView{}, Repeat::none);
+  counts_[place].dead_again += counts_[place].dead_letters - dead_before;
   if (!may_change_state(letter)) mark_ingested(appends_);
 }
 

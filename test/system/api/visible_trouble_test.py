@@ -23,6 +23,23 @@ def test_a_rule_that_rejects_everything_is_red_until_it_works(start_broker, join
     wait_until(lambda: broker.status()["health"] == "green", 60, "the recovery")
 
 
+def test_dead_letters_that_fail_again_turn_no_rule_red(start_broker, join):
+    sections = DEFAULT_SECTIONS.replace("${topic[1]}", "${vin}")
+    sections += "rule other\nfrom other\nto telemetry\nkey ${id}\n"
+    broker = start_broker("shards 2", sections)
+    client = join(broker, V5)
+    for _ in range(20):
+        client.publish("vehicles/a/telemetry", b'{"VIN": 1}', 1)
+    broker.restart()
+    run_naru(broker, "stream", "redrive")
+    assert sum(each["dead_letters"] for each in broker.get("/v1/rules")["rules"]) == 20
+    client = join(broker, V5)
+    for _ in range(20):
+        client.publish("other", b"{}", 1)
+    await_problem(broker, "rule other")  # So the rules have been checked since the redrive.
+    assert "rule telemetry" not in str(broker.status()["problems"])
+
+
 def test_a_pause_and_a_loss_are_warnings_on_each_node(start_cluster, join, tmp_path):
     sink = f"sink file archive\nfrom telemetry\ndirectory {tmp_path}\n"
     nodes = first, *_ = await_format(start_cluster("", DEFAULT_SECTIONS + sink))
