@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/access/api_token.hpp"
+#include "broker/api/alerts/alert_routes.hpp"
 #include "broker/api/call/command_request.hpp"
 #include "broker/api/call/control.hpp"
 #include "broker/api/commands/campaign.hpp"
@@ -46,13 +47,11 @@ Result<void> needs_of_rule(const HttpRequest& request, FormatVersion version) {
 }
 
 Result<void> needs_of_watch(const HttpRequest& request, FormatVersion version) {
-  if (Result<void> fits = require_feature(version, Feature::alerts); !fits) return fits;
   const Json options = parse_json(request.body).value_or(Json{});
-  for (const BytesView key : {"tags", "each_feature", "odometer", "silent"}) {
-    if (options.contains(key) && (key != "silent" || request.path[1] == "trips"))
-      return require_feature(version, Feature::watch_details, key);
-  }
-  return {};
+  // A trip's `silent` has an effect at version 3, but a node of that release cannot parse it.
+  if (request.path[1] == "trips" && options.contains("silent"))
+    return require_feature(version, Feature::watch_details, "silent");
+  return check_watch_format(request.path[2], options, version);
 }
 
 Result<void> needs_of_zone(const HttpRequest& request, FormatVersion version) {

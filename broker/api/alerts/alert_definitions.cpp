@@ -27,9 +27,9 @@ Json alerting_sections_json(const std::vector<Section>& sections,
       if (values != row.get(Section{}))
         json[Bytes{row.spec.key}] = format_option(row.spec, values.front());
     }
-    if (!section.problem.empty()) json["problem"] = section.problem;
-    if (const auto fits = require_feature(version, Feature::alerts, section.name); !fits)
+    if (const auto fits = check_watch_format(section.name, json, version); !fits)
       json["problem"] = fits.error().text;
+    if (!section.problem.empty()) json["problem"] = section.problem;
   }
   return list;
 }
@@ -76,6 +76,15 @@ std::optional<GeoBox> parse_bounding_box(BytesView bounds) {
 }
 
 }  // namespace
+
+Result<void> check_watch_format(BytesView name, const Json& options, FormatVersion version) {
+  if (Result<void> fits = require_feature(version, Feature::alerts, name); !fits) return fits;
+  for (const char* const key : {"tags", "each_feature", "odometer"}) {
+    if (options.contains(key))
+      return require_feature(version, Feature::watch_details, Bytes{name} + ": " + key);
+  }
+  return {};
+}
 
 // GET /v1/alerts, GET /v1/trips, GET /v1/zones
 Answer list_alert_definitions(Call call) {

@@ -119,6 +119,17 @@ def test_an_invalid_position_of_version_3_is_in_no_zone(start_broker, join, rise
     assert [each["id"] for each in found] == ["fixed"]
 
 
+@pytest.mark.parametrize("section, option", [
+    ("trip drive\nbegin", "odometer km"), ("trip drive\nbegin", "tags rental"),
+    ("alert drive\nwhen", "tags rental")])
+def test_an_option_of_the_file_that_has_no_effect_is_named(start_broker, section, option):
+    node = start_broker(HELD, f"{STATE_RULE}\n{section} speed > 5\n{option}\n")
+    listing = section.split()[0], "list"
+    assert f"drive: {option.split()[0]} needs format version 4" in run_naru(node, *listing).stderr
+    raise_format(node)
+    assert not run_naru(node, *listing).stderr
+
+
 def test_a_trip_without_fixes_ends_at_its_last_speed(start_broker, join):
     node = start_broker(HELD, f"{STATE_RULE}time at\n\ntrip drive\nbegin speed > 5\n")
     client, begin = join(node), int(time.time()) - 200
