@@ -1,7 +1,7 @@
 // test/fuzz/clock_files_fuzz.cpp
 //
 // Goal: no damage to the files of BootLog and DateFloors makes their arithmetic overflow, or dates
-// a message after its connection. Method: the input is the content of each file in turn.
+// a message after its connection. Method: the input is the rows of each file in turn.
 
 #include <filesystem>
 #include <fstream>
@@ -10,6 +10,7 @@
 
 #include "broker/app/pipeline/date_floors.hpp"
 #include "broker/app/store/boot_log.hpp"
+#include "broker/app/store/clock_file.hpp"
 #include "storage/base/check.hpp"
 
 namespace naru::broker {
@@ -33,7 +34,7 @@ struct ScratchDirectory {
 };
 
 void read_boot_log(const std::string& directory, BytesView content) {
-  std::ofstream{directory + "/boot"} << content;
+  std::ofstream{directory + "/boot"} << clock_file_header << content;
   BootLog boots;
   (void)boots.begin(directory, {this_run, store_now, store_now, wall, wall, false});
   for (std::uint32_t run = 0; run < this_run; ++run) (void)boots.age_of(run, 1'000, store_now);
@@ -43,7 +44,7 @@ void read_boot_log(const std::string& directory, BytesView content) {
 }
 
 [[gnu::noinline]] void check_floors(const std::string& directory, BytesView content) {
-  std::ofstream{directory + "/floors"} << content;
+  std::ofstream{directory + "/floors"} << clock_file_header << content;
   DateFloors floors{directory + "/floors", this_run};
   floors.on_connected(store_now, wall);
   for (std::uint32_t run = 0; run <= this_run; ++run)

@@ -2,9 +2,9 @@
 #include "broker/app/pipeline/date_floors.hpp"
 
 #include <algorithm>
-#include <fstream>
 #include <sstream>
 
+#include "broker/app/store/clock_file.hpp"
 #include "broker/mqtt/age_claim.hpp"
 #include "broker/text/plausible_millis.hpp"
 #include "storage/kv/synced_file.hpp"
@@ -13,7 +13,7 @@ namespace naru::broker {
 
 DateFloors::DateFloors(std::string path, std::uint32_t incarnation)
     : path_(std::move(path)), incarnation_(incarnation) {
-  std::ifstream file{path_};
+  std::ifstream file = open_clock_file(path_);
   for (Link link; file >> link.incarnation >> link.sent_at >> link.answered_at >> link.newest;) {
     const std::int64_t newest = link.newest == Link{}.newest ? 0 : link.newest;
     if (link.incarnation < incarnation &&
@@ -30,6 +30,7 @@ void DateFloors::on_connected(StoreMillis sent_at, WallMillis answered_at) {
   links_.push_back(
       {incarnation_, static_cast<std::int64_t>(sent_at), static_cast<std::int64_t>(answered_at)});
   std::ostringstream text;
+  text << clock_file_header;
   for (const Link& each : links_) {
     text << each.incarnation << ' ' << each.sent_at << ' ' << each.answered_at << ' ' << each.newest
          << '\n';

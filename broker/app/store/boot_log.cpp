@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <cstdio>
 #include <ctime>
-#include <fstream>
 #include <sstream>
 #include <utility>
 
+#include "broker/app/store/clock_file.hpp"
 #include "broker/app/store/rollback.hpp"
 #include "broker/text/plausible_millis.hpp"
 #include "storage/kv/synced_file.hpp"
@@ -31,7 +31,7 @@ std::uint64_t at_least_zero(std::int64_t ms) {
 }  // namespace
 
 void BootLog::read() {
-  std::ifstream file{path_};
+  std::ifstream file = open_clock_file(path_);
   for (Run run; file >> run.incarnation >> run.boot >> run.store_zero >> run.last_uptime >>
                 run.booted_by >> run.wall_zero >> run.doubted_until;) {
     // Without one of its runs, the log would give wrong ages to the earlier ones.
@@ -43,6 +43,7 @@ void BootLog::read() {
 
 void BootLog::write() const {
   std::ostringstream text;
+  text << clock_file_header;
   for (const Run& run : runs_) {
     text << run.incarnation << ' ' << run.boot << ' ' << run.store_zero << ' ' << run.last_uptime
          << ' ' << run.booted_by << ' ' << run.wall_zero << ' ' << run.doubted_until << '\n';
