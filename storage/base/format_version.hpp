@@ -72,7 +72,7 @@ enum class Feature : std::uint8_t {
   zstd_packs,         // Replicas pack with LZ4, and a single node writes a row for each record.
   gateways,
   loss_times,  // A replicated lane can use its offsets again after a forced removal.
-  fix_doubts,  // Only the step that merges a wrong position knows that it is no fix.
+  fix_doubts,  // A stored position counts as a fix, unless its own report calls it invalid.
   // Late samples give no events. A trip starts at its first fix, and its silence counts from the
   // device's newest value.
   watch_details,
@@ -87,6 +87,9 @@ enum class Feature : std::uint8_t {
   redriven_parts,  // A redrive sends a sink all parts of a split record.
   damage_reports,  // A damaged replica is erased before the leader has read its own copy.
   definition_versions,
+  time_zone_names,
+  zone_feeds,
+  zone_slivers,
 };
 
 struct FeatureRow {
@@ -155,6 +158,9 @@ inline constexpr auto feature_table = std::to_array<FeatureRow>({
     {Feature::redriven_parts, 4, "a redrive of some parts of a record"},
     {Feature::damage_reports, 4, "reporting damaged replicas to peers"},
     {Feature::definition_versions, 4, "if_version for a definition"},
+    {Feature::time_zone_names, 4, "the name of a time zone in an expression"},
+    {Feature::zone_feeds, 4, "a zone from GBFS or MDS"},
+    {Feature::zone_slivers, 4, "a zone with a sliver"},
 });
 
 static_assert(
