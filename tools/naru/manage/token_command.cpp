@@ -114,7 +114,7 @@ Outcome revoke_token(ControlClient& broker, bool json, const TokenOptions& optio
     const auto listed =
         broker.call({.path = "/v1/commands?limit=1&sender=" + percent_encode(sender.sender)});
     if (!listed) {
-      print_error("the token is revoked, but its commands stay in force; cancel them by their ids");
+      print_error("the token is revoked, but any open commands stay in force; cancel them by id");
       return listed.error();
     }
   }
