@@ -115,6 +115,7 @@ class PiLink(Link):
         self.await_bridge(lambda: "bridge_up" in self.pi.log())
         for device in self.devices:
             device.connect()
+            device.speed_is_fit = False  # A newer report may still be in the bridge's queue.
         self.client = Client(self.pi.port, self.version)
         self.client.connect(name, keep_alive=0)
         self.client.subscribe(self.filter, 1)
