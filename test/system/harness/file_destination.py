@@ -85,6 +85,8 @@ class Directory:
 class SmallDirectory(Directory):
     """Refuses records because its file system is full."""
 
+    takes_some = True  # If set, one page stays free, so that a write ends in the middle of a line.
+
     def __init__(self, server, name):
         if os.geteuid() != 0:
             pytest.skip("mounts a file system")
@@ -93,11 +95,11 @@ class SmallDirectory(Directory):
 
     @contextlib.contextmanager
     def refusing(self):
-        """Leaves one page, so that a write ends in the middle of a line."""
         self.await_finished()  # Finishing a file would free space.
         (self.data / "page").write_bytes(b"x")
         self.disk.fill(100)
-        (self.data / "page").unlink()
+        if self.takes_some:
+            (self.data / "page").unlink()
         yield
         self.disk.empty()
 

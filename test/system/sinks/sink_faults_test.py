@@ -137,6 +137,7 @@ def stays_slow(target, broker, devices):
 
 def erased_while_refused(target, broker, devices):
     """The sink has read the records before the erasure. Those of other devices still arrive."""
+    target.takes_some = False  # An erasure does not reach lines that are written.
     with target.refusing():
         send(devices.join(broker), "erased", range(ROUND))
         devices.send(broker, ROUND)
