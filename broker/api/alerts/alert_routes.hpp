@@ -2,6 +2,7 @@
 #pragma once
 
 #include "broker/api/call/call.hpp"
+#include "storage/base/format_version.hpp"
 
 namespace naru::broker {
 
