@@ -38,6 +38,10 @@ NOT_HERE=(
 
 "$root/deploy/pi/build.sh" "${options[@]}" "$arch" || exit 1
 [ "$with_units" -eq 0 ] || "$root/deploy/pi/build.sh" "${options[@]}" "$arch" naru_unit || exit 1
+# For another release, build.sh has installed the emulator only in its chroot.
+if ! command -v "$emulator" > /dev/null && [[ ${options[*]} != *--no-install* ]]; then
+  as_root apt-get install -y -qq --no-install-recommends qemu-user > /dev/null || exit 1
+fi
 install_package "${release:-$own_release}" "$arch" "${emulator#qemu-}" \
   "$(ls -t "$build"/packages/naru_*.deb | head -n 1)" "$system" || exit 1
 
