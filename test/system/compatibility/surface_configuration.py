@@ -145,12 +145,12 @@ def read_reference():
             section = ("per-listener" if "per_listener" in title else
                        next(name for name in SECTIONS if title.lower().startswith(name)))
             for key, kind, default, *_ in rows:
-                if kind.startswith("one of "):
-                    values = kind.removeprefix("one of ").split(", ")
-                elif kind == "true or false":
+                if re.fullmatch(r"[\w.-]+(, [\w.-]+)+", kind):
+                    values = kind.split(", ")
+                elif kind == "boolean":
                     values = ["true", "false"]
                 else:
-                    values = [] if default == "not set" else [default]
+                    values = [default] if default else []
                 yield section, key.strip("|` "), values
 
 

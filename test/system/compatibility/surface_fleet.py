@@ -6,6 +6,7 @@ import json
 import shutil
 
 from alert_fixture import DEFINITIONS, DEPOT
+from command_devices import send_command
 from feature_fixture import stopped_nodes
 from fleet_items import SINK, webhook, write_fleet
 from format_3_fixture import WAITING_GUARD, await_format_3, publish_report
@@ -49,6 +50,23 @@ def observe_history(observer, node):
     for stream in ("alerts", "trips"):
         for record in node.records(stream):
             observer.note_json(f"stream {stream}", json.loads(record["payload"]))
+
+
+def observe_open_trips(observer, node):
+    with contextlib.closing(connect(node, "taxi")) as taxi:
+        for end in "POST /v1/devices/{taxi}/trips/{drive}/end", ("trip end", "taxi", "drive"):
+            for speed, lat in (0, 10), (30, 10.0001), (30, 10.0002):
+                publish_report(taxi, {"speed": speed, "lat": lat, "lon": 127})
+            observe_all(observer, node, "GET /v1/open-trips", "trip open", end)
+
+
+def observe_senders(observer, node):
+    sender = send_command(node, "taxi", "honk")["sender"]
+    observe_all(
+        observer, node,
+        f"GET /v1/commands?sender={sender}", ("cmd list --sender", sender),
+        f"DELETE /v1/commands?sender={sender}", ("cmd cancel --sender", sender),
+        "GET /v1/unknown-names?where=stauts%3D1", "GET /v1/clients/{taxi}/refusal")
 
 
 def observe_tags_and_erasure(observer, node):
@@ -98,6 +116,8 @@ def observe_fleet(observer):
         observe_tags_and_erasure(observer, node)
         observe_sinks(observer, node)
         observe_held_commands(observer, node)
+        observe_open_trips(observer, node)
+        observe_senders(observer, node)
 
 
 def observe_repair(observer, nodes):
