@@ -90,6 +90,9 @@ enum class Feature : std::uint8_t {
   time_zone_names,
   zone_feeds,
   zone_slivers,
+  implies_behaviour_0_4,  // A store without a recorded behaviour has 0.3.
+
+  implies_behaviour_0_5,  // A store without a recorded behaviour has an earlier one.
 };
 
 struct FeatureRow {
@@ -161,6 +164,9 @@ inline constexpr auto feature_table = std::to_array<FeatureRow>({
     {Feature::time_zone_names, 4, "the name of a time zone in an expression"},
     {Feature::zone_feeds, 4, "a zone from GBFS or MDS"},
     {Feature::zone_slivers, 4, "a zone with a sliver"},
+    {Feature::implies_behaviour_0_4, 4, "behaviour 0.4 without a record"},
+
+    {Feature::implies_behaviour_0_5, 5, "behaviour 0.5 without a record"},
 });
 
 static_assert(

@@ -24,6 +24,7 @@
 #include "broker/mqtt/routing/far_routes.hpp"
 #include "broker/net/http/http_message.hpp"
 #include "cluster/lanes/lane_id.hpp"
+#include "storage/base/behaviour.hpp"
 #include "storage/base/bytes.hpp"
 #include "storage/base/result.hpp"
 #include "storage/tables/definitions_row.hpp"
@@ -96,6 +97,8 @@ class Control {
   virtual void accept_clock() {}
   virtual bool has_synchronized_clock() const { return false; }
   virtual FormatFacts format() const { return {}; }
+  virtual Behaviour behaviour() const { return newest_behaviour; }  // In force on this node.
+  virtual std::optional<Behaviour> behaviour_option() const { return std::nullopt; }
   virtual std::uint32_t store_id() const { return 0; }  // For StreamCursor::store.
   virtual awaitable<StoreFacts> store_facts() = 0;
   // On a thread of its own; resumes on shard 0 when the copy is on disk.

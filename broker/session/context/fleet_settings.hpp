@@ -10,6 +10,7 @@
 
 #include "broker/auth/command_signer.hpp"
 #include "broker/auth/device_credentials.hpp"
+#include "storage/base/behaviour.hpp"
 #include "storage/base/clock.hpp"
 
 namespace naru::broker {
@@ -42,6 +43,7 @@ struct FleetSettings {
   // Cleared while a starting node may lack definitions that were made through the API. An unknown
   // alert then does not count as deleted.
   bool are_definitions_confirmed = true;
+  Behaviour behaviour = newest_behaviour;  // It can change while narud runs.
 };
 
 }  // namespace naru::broker

@@ -199,7 +199,7 @@ def test_stat_tells_what_is_there(own_broker, join):
     assert families["session"]["rows"] >= 2
     assert families["journal"]["bytes"] > 0
     assert 1 <= told["journal"]["first"] <= told["journal"]["last"]
-    assert told["format"] == 4
+    assert told["format"] == 5
     assert told["starts"] == 1
 
 
