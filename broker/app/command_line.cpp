@@ -41,7 +41,7 @@ key ${topic[1]}
 )";
 
 struct Arguments {
-  std::string file, data, port_file, api_socket, api_listen;
+  std::string file, data, port_file, api_socket, api_listen, behaviour;
   std::vector<std::string> listen;
   bool check = false, dump = false, metrics = false, verbose = false;
 };
@@ -80,6 +80,9 @@ void describe(CLI::App& app, Arguments& arguments) {
   app.add_option("--api-listen", arguments.api_listen,
                  "Also serve the API on [ADDRESS:]PORT, without TLS; auto or 0 picks a free port")
       ->check(refuse_blanks);
+  app.add_option("--behaviour", arguments.behaviour,
+                 "Follow this release's defaults, such as 0.4, instead of the option behaviour")
+      ->envname("NARU_BEHAVIOUR");
   app.add_flag("-v,--verbose", arguments.verbose, "Log everything, as log_type all does");
   // Of mosquitto, whose scripts know it; not in the help.
   app.add_flag_callback(
@@ -134,17 +137,18 @@ ConfigOutcome load(const Arguments& arguments) {
   return parse_config({"(built in)", text});
 }
 
+void add_errors(const ConfigOutcome& of_argument, ConfigOutcome& outcome) {
+  std::ranges::copy_if(of_argument.problems, std::back_inserter(outcome.problems),
+                       [](const auto& each) { return each.kind == Problem::Kind::error; });
+}
+
 // In place of those of the file; what was said of them does not count any more.
 void replace_listeners(const Arguments& arguments, ConfigOutcome& outcome) {
   std::string lines;
   for (const std::string& each : arguments.listen) lines += listener_line(each);
   const ConfigOutcome listeners = parse_config({"--listen", lines});
   auto& problems = outcome.problems;
-  if (!listeners.ok()) {
-    std::ranges::copy_if(listeners.problems, std::back_inserter(problems),
-                         [](const auto& each) { return each.kind == Problem::Kind::error; });
-    return;
-  }
+  if (!listeners.ok()) return add_errors(listeners, outcome);
   Config& config = outcome.config;
   const std::string place = arguments.file.empty() ? "--listen" : arguments.file;
   const auto before = notices_of_listeners(config, place);
@@ -165,13 +169,18 @@ void replace_listeners(const Arguments& arguments, ConfigOutcome& outcome) {
 void add_api_listener(const Arguments& arguments, ConfigOutcome& outcome) {
   const ConfigOutcome added =
       parse_config({"--api-listen", listener_line(arguments.api_listen) + "protocol http_api\n"});
-  std::ranges::copy_if(added.problems, std::back_inserter(outcome.problems),
-                       [](const auto& each) { return each.kind == Problem::Kind::error; });
+  add_errors(added, outcome);
   if (!added.ok()) return;
   std::ranges::move(notices_of_api_listeners(added.config, "--api-listen"),
                     std::back_inserter(outcome.problems));
   outcome.config.listeners.push_back(added.config.listeners.back());
   add_builtin_streams(outcome.config);
+}
+
+void replace_behaviour(const Arguments& arguments, ConfigOutcome& outcome) {
+  const ConfigOutcome read = parse_config({"--behaviour", "behaviour " + arguments.behaviour});
+  add_errors(read, outcome);
+  outcome.config.behaviour = read.config.behaviour;
 }
 
 void add_path_notices(const Arguments& arguments, std::vector<Problem>& problems) {
@@ -190,6 +199,7 @@ ConfigOutcome make_config(const Arguments& arguments) {
   Config& config = outcome.config;
   if (!arguments.listen.empty()) replace_listeners(arguments, outcome);
   if (!arguments.api_listen.empty()) add_api_listener(arguments, outcome);
+  if (!arguments.behaviour.empty()) replace_behaviour(arguments, outcome);
   auto& places = config.places.by_key;
   if (!arguments.data.empty()) {
     set_data_directory(config, arguments.data);

@@ -129,6 +129,7 @@ Answer get_status(Call call) {
   Json bridges = co_await std::move(bridging);
   status["warnings"] = cluster_warnings(*call.control);
   status["format_version"] = call.control->format().version;
+  status["behaviour"] = name_of(call.control->behaviour());
   if (call.control->lanes() != nullptr) status["cluster"] = cluster_json(*call.control);
   status["bridges"] = std::move(bridges);
   auto sinking = ask_sinks(call.control, facts.sinks);

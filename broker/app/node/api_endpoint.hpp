@@ -39,7 +39,8 @@ class ApiEndpoint {
     campaigns_.reset();
   }
 
-  bool is_open() const { return is_open_; }  // Any thread.
+  bool is_open() const { return is_open_; }    // Any thread.
+  RecordMirror& mirror() { return *mirror_; }  // REQUIRES: is_open().
   // Answers a request that came through no socket. Any thread; `done` runs on shard 0.
   // REQUIRES: is_open().
   void answer(HttpRequest request, std::function<void(HttpResponse)> done);

@@ -8,6 +8,7 @@
 #include "broker/config/shared_settings.hpp"
 #include "cluster/lanes/replica_plan.hpp"
 #include "storage/base/log.hpp"
+#include "storage/tables/behaviour_record.hpp"
 
 namespace naru::broker {
 
@@ -58,6 +59,7 @@ Result<void> ClusterMembership::join(const Config& config, const NodeStore& stor
       routes);
   const auto data =
       has_lane_rows(*store.look) ? std::optional{store.node.format_version()} : std::nullopt;
+  brings_nothing = !data && !has_cluster_file(config.persistence_location);
   auto started =
       cluster->start(store.node.node, data, store.last_run.rollback == Rollback::anything);
   if (!started) return started;
@@ -67,6 +69,16 @@ Result<void> ClusterMembership::join(const Config& config, const NodeStore& stor
   member = directory->find(cluster->self())->number;
   log(Severity::notice, "member of the cluster", {{"name", directory->name}, {"number", member}});
   return {};
+}
+
+void ClusterMembership::start_behaviour(const Config& config, const NodeStore& store,
+                                        const storage::Definitions& stored) const {
+  const std::optional<Behaviour> copy = storage::find_behaviour(stored);
+  const bool has_never_run = store.last_run.until == 0 && !copy;
+  behaviour->start({.option = config.behaviour,
+                    .stored = copy,
+                    .format = cluster ? cluster->format_version() : store.node.format_version(),
+                    .is_new = brings_nothing || has_never_run});
 }
 
 const storage::KvStore& ClusterMembership::reader_of(const NodeStore& store) const {

@@ -1,6 +1,7 @@
 // broker/app/node/cluster_membership.hpp
 //
-// ClusterMembership is a node's place in its cluster. For a single node only `format` is set.
+// ClusterMembership is a node's place in its cluster. For a single node only `behaviour` and
+// `format` are set.
 //
 // Filled in by Node::start() before any shard runs, and then read on any thread.
 #pragma once
@@ -23,6 +24,10 @@ struct ClusterMembership {
   Result<void> join(const Config& config, const NodeStore& store, NodeClock& clock,
                     SharedRoutes& routes);
 
+  // `stored` are the node's stored definitions. REQUIRES: join() has succeeded.
+  void start_behaviour(const Config& config, const NodeStore& store,
+                       const storage::Definitions& stored) const;
+
   // Reads the Raft logs, if the cluster is replicated. REQUIRES: join() has succeeded.
   Result<void> open_replicas(const Config& config, NodeStore& store, SharedRoutes& routes,
                              const Shards& shards);
@@ -43,13 +48,15 @@ struct ClusterMembership {
   // Call when the configuration and its access files have been loaded.
   void use_settings(const Config& config) const;
 
-  std::unique_ptr<FormatKeeper> format = std::make_unique<FormatKeeper>();
+  std::unique_ptr<BehaviourKeeper> behaviour = std::make_unique<BehaviourKeeper>();
+  std::unique_ptr<FormatKeeper> format = std::make_unique<FormatKeeper>(*behaviour);
   std::unique_ptr<NodeCluster> cluster;
   std::unique_ptr<SettingsWatch> settings;
   std::unique_ptr<LaneCarrier> carrier;
   std::unique_ptr<NodeReplication> replication;  // Null unless the cluster is replicated.
   std::optional<cluster::Directory> directory;   // As it was at the start.
   MemberNumber member = 0;                       // This node's number.
+  bool brings_nothing = false;  // Set if it has joined at this start, and had no data before.
 };
 
 }  // namespace naru::broker

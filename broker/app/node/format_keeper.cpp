@@ -39,9 +39,23 @@ void FormatKeeper::start(const Config& config, NodeStore& store, NodeCluster* cl
   store.first_rows.put(storage::Family::meta, storage::node_key, storage::encode_row(row_));
 }
 
-// A new cluster is not green before its version has risen, so the steps follow each other quickly.
 awaitable<void> FormatKeeper::advance(Control* control) {
   if (std::exchange(is_advancing_, true)) co_return;
+  if (cluster_ != nullptr) {
+    auto raising = raise_version(control);
+    co_await std::move(raising);
+  }
+  // While the version can rise, a new cluster would get a record that it does not need.
+  if (!facts_.can_rise() && behaviour_.needs_record(facts_.version)) {
+    auto agreeing = behaviour_.agree(control, facts_.version);
+    const bool is_agreed = co_await std::move(agreeing);
+    static_cast<void>(is_agreed);
+  }
+  is_advancing_ = false;
+}
+
+// A new cluster is not green before its version has risen, so the steps follow each other quickly.
+awaitable<void> FormatKeeper::raise_version(Control* control) {
   for (const Patience patience{HttpRequest{}, 1}; facts_.version < format_version_max;) {
     const FormatVersion agreed = cluster_->format_version();
     auto step = agreed > facts_.version ? mark_store(control, agreed) : ask_members(control);
@@ -50,7 +64,6 @@ awaitable<void> FormatKeeper::advance(Control* control) {
     auto pausing = Patience::pause(5);
     co_await std::move(pausing);
   }
-  is_advancing_ = false;
 }
 
 awaitable<void> FormatKeeper::ask_members(Control* control) {
@@ -58,6 +71,7 @@ awaitable<void> FormatKeeper::ask_members(Control* control) {
   std::vector<MemberNumber> supporters, others;
   FormatVersion common = facts_.highest;
   bool is_held = false;
+  std::vector<MemberNumber> without_behaviour;  // They run an earlier release.
   for (const MemberFacts& member : members) {
     FormatVersion highest = member.state == "self" ? facts_.highest : base_format_version;
     if (member.linked) {
@@ -65,11 +79,18 @@ awaitable<void> FormatKeeper::ask_members(Control* control) {
       const Json answer = co_await std::move(asking);
       highest = answer.value("max_format_version", base_format_version);
       is_held = is_held || (!answer.empty() && highest <= facts_.version);
+      if (!answer.contains("behaviour")) without_behaviour.push_back(member.number);
     }
     common = std::min(common, highest);
     (highest > facts_.version ? supporters : others).push_back(member.number);
   }
-  if (others.empty()) cluster_->raise_format(common, std::move(supporters));
+  if (others.empty()) {
+    auto agreeing = behaviour_.agree(control, common);
+    const bool keeps_behaviour = co_await std::move(agreeing);
+    if (keeps_behaviour) cluster_->raise_format(common, std::move(supporters));
+    if (!keeps_behaviour) others = std::move(without_behaviour);
+    is_held = !others.empty();
+  }
   facts_.held_by = std::move(others);
   facts_.is_held = is_held;
   facts_.has_asked = !members.empty();

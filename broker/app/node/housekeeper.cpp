@@ -150,7 +150,7 @@ void Housekeeper::do_round(std::uint64_t round) {
     boost::asio::co_spawn(shards_[0]->context(), membership_.settings->compare(&control_),
                           boost::asio::detached);
   }
-  if (membership_.cluster) {
+  if (membership_.cluster || membership_.behaviour->needs_record(store_.node.format_version())) {
     boost::asio::co_spawn(shards_[0]->context(), membership_.format->advance(&control_),
                           boost::asio::detached);
   }

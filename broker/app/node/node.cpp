@@ -7,7 +7,9 @@
 #include <future>
 #include <random>
 
+#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/post.hpp>
+#include <boost/asio/use_future.hpp>
 
 #include "broker/api/ca/device_registry.hpp"
 #include "broker/api/metrics/sys_topics.hpp"
@@ -163,6 +165,7 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
   settings.fleet.streams.reserves_topics =
       catalog->alert_set && !catalog->alert_set->alerts().empty();
   settings.fleet.are_definitions_confirmed = catalog->is_confirmed;
+  settings.fleet.behaviour = config.behaviour_or_newest();
   for (const StreamConfig& stream : config.streams) {
     settings.stream_keys[stream.name] = keys_per_lane(stream.keys_max);
   }
@@ -180,6 +183,9 @@ Result<void> Node::start() {
   if (step) step = load_rules_and_access();
   if (!step) return step;
   membership_.format->start(config_, store_, membership_.cluster.get());
+  // A single node's version has risen now, and no longer implies the behaviour that it had.
+  if (!membership_.cluster)
+    store_.first_rows.append(reloader_.update_stored(store_.node.format_version()));
   // Raft counts on what a replica has acknowledged.
   if (membership_.replication) config_.durability = storage::Durability::synced;
   membership_.use_settings(config_);
@@ -208,6 +214,7 @@ Result<void> Node::load_rules_and_access() {
   gate_.set_secret(store_.secret);
   const auto definitions = storage::read_definitions(*store_.look);
   if (!definitions) return definitions.error();
+  membership_.start_behaviour(config_, store_, definitions->definitions);
   return reloader_.start(*definitions, membership_.replication != nullptr);
 }
 
@@ -421,6 +428,10 @@ Result<void> Node::start_listeners() {
   // The API comes first, because a single node reads its device registry there.
   const auto serving = api_.start(config_, listeners_, gate_, shards_, control_);
   if (!serving) return serving;
+  asio::io_context& first = shards_[0]->context();
+  membership_.behaviour->use_mirror(api_.mirror());
+  if (!membership_.cluster)  // Its first client gets the behaviour of the option.
+    asio::co_spawn(first, membership_.format->advance(&control_), asio::use_future).wait();
   for (const OpenListener& each : listeners_) {
     for (std::size_t shard = 0; shard < shards_.size() && !each.is_api; ++shard) {
       const int fd = each.sockets[shard];
@@ -429,7 +440,6 @@ Result<void> Node::start_listeners() {
     }
     log(Severity::notice, "listening", {{"address", each.address}, {"port", each.port}});
   }
-  asio::io_context& first = shards_[0]->context();
   if (config_.sys_interval != 0) start_sys_topics(first, &control_, Seconds{config_.sys_interval});
   if (!config_.port_file.empty()) return write_port_file(config_.port_file, listeners_);
   return {};

@@ -98,6 +98,10 @@ awaitable<ReloadOutcome> NodeControl::reload() {
   auto reloading =
       run_on(node_.threads.reader.get(), [this, outcome] { *outcome = reloader_.reload(); });
   co_await std::move(reloading);
+  if (!node_.membership.cluster) {  // A cluster changes its behaviour once the members agree.
+    auto advancing = node_.membership.format->advance(this);
+    co_await std::move(advancing);
+  }
   // The response promises that the reload is in effect, so wait until every shard has applied it.
   auto waiting = run_on_all([](ShardCore&) {});
   co_await std::move(waiting);

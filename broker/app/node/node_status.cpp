@@ -142,6 +142,8 @@ std::vector<std::string> NodeStatus::own_warnings() const {
   if (membership.has_other_replicas())
     std::ranges::move(describe_set_aside(store, true), std::back_inserter(warnings));
   if (const std::string text = store.log_guard.warning(); !text.empty()) warnings.push_back(text);
+  if (const std::string text = membership.behaviour->warning(); !text.empty())
+    warnings.push_back(text);
   if (store.missing_messages != 0)
     warnings.push_back(std::to_string(store.missing_messages) +
                        " queued messages are missing from the store");

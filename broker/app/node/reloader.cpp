@@ -25,7 +25,7 @@ Result<void> Reloader::start(const storage::StoredDefinitions& stored, bool is_r
     targets_.rules.set_wait(can_serve_alone ? RuleBook::Wait::briefly
                                             : RuleBook::Wait::until_loaded);
   }
-  definitions_.use(definitions_.merge_with(in_force_));
+  use_behaviour();
   definitions_.use_records(stored.definitions, in_force_);
   use_alerts(false);
   auto rules = targets_.rules.prepare(merged());
@@ -55,7 +55,11 @@ storage::Batch Reloader::use_definitions(const storage::Definitions& records,
                                          FormatVersion version) {
   const std::lock_guard lock{mutex_};
   targets_.sinks.use_pauses(records);
-  const DefinitionBook::Changes changes = definitions_.use_records(records, in_force_);
+  DefinitionBook::Changes changes = definitions_.use_records(records, in_force_);
+  if (targets_.membership.behaviour->use_records(records)) {
+    use_behaviour();
+    changes.has_config = true;
+  }
   review_connections(targets_.gate.use_definitions(definitions_.stored()));
   if (changes.has_config || changes.has_zones || !alerts()->is_confirmed) {
     use_alerts(true);
@@ -72,7 +76,17 @@ storage::Batch Reloader::use_definitions(const storage::Definitions& records,
   definitions_.publish_problems(targets_.gate.definition_problems());
   targets_.sinks.end_wait();
   if (targets_.rules.end_wait(RuleBook::Wait::until_loaded)) distribute(targets_.rules.snapshot());
-  return stored_.update(definitions_.stored(), version);
+  return update_stored(version);
+}
+
+storage::Batch Reloader::update_stored(FormatVersion version) {
+  return stored_.update(targets_.membership.behaviour->add_to(definitions_.stored(), version),
+                        version);
+}
+
+void Reloader::use_behaviour() {
+  in_force_.behaviour = targets_.membership.behaviour->in_force();
+  definitions_.use(definitions_.merge_with(in_force_));
 }
 
 void Reloader::use_alerts(bool is_confirmed) {
@@ -123,6 +137,7 @@ ReloadOutcome Reloader::read_and_apply() {
     return outcome;
   }
   Config next = merge_reloadable(in_force_, read.config, outcome.problems);
+  next.behaviour = in_force_.behaviour;
   NodeCluster* const cluster = targets_.membership.cluster.get();
   std::vector<Bytes> cluster_keys;
   if (cluster != nullptr) {
@@ -150,6 +165,7 @@ ReloadOutcome Reloader::read_and_apply() {
   report(open_secrets(next));
   report(targets_.gate.warnings());
   in_force_ = std::move(next);
+  targets_.membership.behaviour->use_option(read.config.behaviour);
   for (const DefinitionConflict& each : with_next.conflicts)
     outcome.problems.push_back("defined through the API: " + each.error.text);
   definitions_.use(std::move(with_next));

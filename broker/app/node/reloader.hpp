@@ -69,11 +69,15 @@ class Reloader {
   Result<void> check_definition(BytesView kind, const Bytes& name, BytesView json) const;
   // Applies the definitions among these records. Returns the changes of the node's stored copy.
   storage::Batch use_definitions(const storage::Definitions& records, FormatVersion version);
+  // Returns only those changes. Call it after start(), before there are shards.
+  storage::Batch update_stored(FormatVersion version);
   DefinitionRows& stored_definitions() { return stored_; }
 
  private:
   // Returns the configuration in force. REQUIRES: mutex_ is held.
   const Config& merged() const { return definitions_.merged().config; }
+  // Merges the configuration anew, with the behaviour in force.
+  void use_behaviour();
   void use_alerts(bool is_confirmed);
   void review_connections(AccessChanges::Affected affected) const;
   ReloadOutcome read_and_apply();
@@ -87,7 +91,8 @@ class Reloader {
   mutable std::mutex mutex_;
   DefinitionBook definitions_;
   DefinitionRows stored_;
-  Config in_force_;  // As it was read at the start, with the changes of all reloads.
+  // As it was read at the start, with the changes of all reloads and the behaviour in force.
+  Config in_force_;
   AlertBook alerts_;
   const Clock& clock_;
   Targets targets_;

@@ -57,11 +57,11 @@ def use_alerts(node):
     events = node.get(f"/v1/devices/car/events?from={alert['acknowledged_at'] + 1}")["events"]
     assert [(each["event"], each.get("reason")) for each in events] == [("cleared", None)]
     trips = sorted(node.get("/v1/devices/car/trips")["trips"], key=lambda each: each["started_at"])
-    # The trip of an archive has ended after 15 minutes of silence.
+    # The trip of an archive has ended after 15 minutes of silence, except in behaviour 0.3.
     is_archive = events[0]["at"] - alert["acknowledged_at"] > 900_000
     assert [(each["start"]["lat"], each["top_speed"], each["reason"]) for each in trips] == (
         [(37.999, 70, "silence"), (38.001, 40, "stopped")]
-        if is_archive
+        if is_archive and node.status()["behaviour"] != "0.3"
         else [(37.999, 70, "stopped")]
     )
     assert 660 < sum(each["distance_m"] for each in trips) < 670  # 0.006 degrees of latitude.

@@ -139,7 +139,12 @@ class Server:
         extra = self._environment_settings()
         if not (self.settings or self.sections is not None or extra):
             return command + ["--listen", "auto"]
-        lines = extra + [self.settings]
+        self.write_config()
+        return command + ["-c", str(self.config_file)]
+
+    def write_config(self):
+        """Writes `settings` and `sections` to the file, for a start or a reload."""
+        lines = self._environment_settings() + [self.settings]
         if "allow_anonymous" not in self.settings:
             lines.append("allow_anonymous true")
         if "listener " not in self.settings:
@@ -148,7 +153,6 @@ class Server:
         if not self.settings and self.sections is None:  # Only the environment asks for a file.
             lines.append(STATE_RULE)
         self.config_file.write_text("\n".join(lines) + "\n")
-        return command + ["-c", str(self.config_file)]
 
     def start(self):
         return self.launch().wait_for_ports()

@@ -9,6 +9,7 @@
 #include <map>
 #include <string_view>
 
+#include "storage/base/behaviour.hpp"
 #include "tools/naru/cli/time_argument.hpp"
 
 namespace naru::tools {
@@ -96,6 +97,15 @@ std::string summarize_node(const Json& status) {
   const std::uint64_t uptime = read_status_count(status, "node.uptime_s");
   if (uptime != 0) append_status_item(text, "up " + format_status_seconds(uptime));
   return text;
+}
+
+// Empty for the newest behaviour, and for a broker of a release that has none.
+std::string summarize_behaviour(const Json& status) {
+  if (!status.contains("behaviour")) return {};
+  const std::string name = member_cell(status, "behaviour");
+  if (parse_behaviour(name).value_or(newest_behaviour) == newest_behaviour) return {};
+  return name + ", an earlier release's defaults; read upgrades.md before you set `behaviour " +
+         std::string{name_of(newest_behaviour)} + "`";
 }
 
 // Counts the members by state. Empty if the node is not in a cluster.
@@ -248,6 +258,7 @@ std::string status_text(const Json& status, const Json& nodes) {
   for (const Json& warning : find_member(status, "warnings"))
     append_status_row(out, "warning", cell(warning));
   append_status_row(out, "node", summarize_node(status));
+  append_status_row(out, "behaviour", summarize_behaviour(status));
   append_status_row(out, "members", summarize_members(nodes));
   if (const Json cluster = find_member(status, "cluster"); cluster.is_object()) {
     append_status_row(out, "cluster", member_cell(cluster, "state"));
