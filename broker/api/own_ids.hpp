@@ -2,7 +2,11 @@
 //
 // A token that is limited to command names must not take an id that another caller needs. An id
 // that it chooses for a command or campaign therefore gets the suffix "-TOKEN_ID". The token can
-// still address the object by the id that it chose.
+// still address the object by the id that it chose, which resolve_own_id() turns into the stored
+// one.
+//
+// A caller without limits can also read and cancel by that id, unless an object has exactly that
+// id. The routes resolve this on the object's leader; see finds_by_chosen_id().
 //
 // Used on shard 0.
 #pragma once

@@ -150,9 +150,10 @@ Result<CommandRequest> parse_command(BytesView body) {
   return command;
 }
 
-void add_sender(Json& json, const CommandSender& sender) {
+void add_sender(Json& json, const CommandSender& sender, BytesView id) {
   if (!sender.name.empty()) json["sender"] = sender.name;
   if (!sender.token_id.empty()) json["token_id"] = sender.token_id;
+  if (const BytesView chosen = chosen_id(sender, id); !chosen.empty()) json["chosen_id"] = chosen;
 }
 
 Json command_json(const storage::CommandRow& row, const CommandSender& sender) {
@@ -181,7 +182,7 @@ Json command_json(const storage::CommandRow& row, const CommandSender& sender) {
     state["at"] = step.at;
   }
   json["result"] = value_of(row.result);
-  add_sender(json, sender);
+  add_sender(json, sender, row.id);
   return json;
 }
 

@@ -31,6 +31,8 @@ struct CommandRequest {
 Result<CommandRequest> parse_command(BytesView body);
 inline constexpr const char* commands_are_off =
     "commands are turned off; remove 'commands false' from the configuration and restart";
+inline constexpr const char* expiry_is_cut =
+    "the token ends before expires_s has passed, and its commands expire with it";
 
 Bytes new_command_id();
 // The command expires with its sender at the latest. The caller sets the device, and the id if the
@@ -46,7 +48,7 @@ Result<void> check_device(BytesView device);
 Result<void> check_command_id(BytesView id);
 
 Json command_json(const storage::CommandRow& row, const CommandSender& sender = {});
-// Adds `sender` and `token_id`, where they are known.
-void add_sender(Json& json, const CommandSender& sender);
+// Adds `sender` and `token_id` where they are known, and `chosen_id` where it differs from `id`.
+void add_sender(Json& json, const CommandSender& sender, BytesView id);
 
 }  // namespace naru::broker

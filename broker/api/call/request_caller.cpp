@@ -79,6 +79,19 @@ Result<Bytes> own_id(const CommandSender& sender, Bytes chosen) {
                                   std::to_string(command_id_max - suffix.size()) + " bytes"};
 }
 
+bool finds_by_chosen_id(const HttpRequest& request) {
+  const RequestCaller caller = caller_of(request);
+  return !caller.sender.name.empty() && !caller.sender.is_limited && !caller.has_time_range;
+}
+
+std::optional<HttpResponse> use_only_match(const std::vector<Bytes>& matches, Bytes& id) {
+  if (matches.size() == 1) id = matches.front();
+  if (matches.size() <= 1) return std::nullopt;
+  return refuse(409, std::to_string(matches.size()) + " tokens have chosen the id '" + id +
+                         "'; use a stored id, such as '" + matches[0] + "' or '" + matches[1] +
+                         "'");
+}
+
 bool may_have_sent_earlier(const HttpRequest& request, const CommandSender& stored) {
   static_assert(version_of(Feature::token_time_range) >= version_of(Feature::command_senders));
   return stored.name.empty() && !caller_of(request).has_time_range;

@@ -182,7 +182,7 @@ Json campaign_json(const Campaign& campaign, WallMillis now) {
             {"start_at", std::max(plan.start_at, campaign.created_at)},
             {"ended_at", number(campaign.ended_at)},
             {"devices", campaign.devices}};
-  add_sender(json, campaign.sender);
+  add_sender(json, campaign.sender, campaign.id);
   if (plan.abort_percent != 0) {
     json["abort"] = {{"failed_percent", plan.abort_percent},
                      {"min_results", plan.abort_min_results}};

@@ -81,6 +81,17 @@ awaitable<Json> find_slips(Control* control, const CampaignRequest* request) {
   co_return slips;
 }
 
+void add_token_warning(Json& slips, const CampaignPlan& plan, const CommandSender& sender,
+                       WallMillis now) {
+  if (sender.ends_at == 0) return;
+  const std::uint64_t lifetime = parse_command(plan.command).value().expires_s * 1000;
+  if (plan.start_at >= sender.ends_at) {
+    slips["warnings"].push_back("the token ends before start_at, which cancels the campaign");
+  } else if (std::max(plan.start_at, now) + lifetime > sender.ends_at) {
+    slips["warnings"].push_back(expiry_is_cut);
+  }
+}
+
 // Returns nothing if a node did not answer.
 awaitable<std::optional<std::vector<Bytes>>> devices_of_request(const Call* call,
                                                                 const CampaignRequest* request) {
@@ -179,6 +190,21 @@ awaitable<std::optional<Bytes>> choose_campaign_id(const Call* call, const Campa
   co_return own_id(sender, request->id).value();
 }
 
+// Replaces a chosen id in the request's path with the stored one. See own_ids.hpp.
+awaitable<std::optional<HttpResponse>> resolve_chosen_campaign(Call* call) {
+  if (!finds_by_chosen_id(call->request)) co_return std::nullopt;
+  auto peeking = peek_campaigns(call->control);
+  const std::optional<StoredCampaigns> stored = co_await std::move(peeking);
+  if (!stored) co_return not_committed();
+  Bytes& id = call->request.path[2];
+  std::vector<Bytes> matches;
+  for (const Campaign& each : stored->campaigns) {
+    if (each.id == id) co_return std::nullopt;
+    if (!id.empty() && chosen_id(each.sender, each.id) == id) matches.push_back(each.id);
+  }
+  co_return use_only_match(matches, id);
+}
+
 // `campaign` is new, or was left in preparation by an earlier attempt of the same request.
 Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices, Json slips) {
   if (auto refusal = refuse_without_memory(*call.control, "a campaign"))
@@ -259,8 +285,7 @@ Answer post_campaign(Call call) {
   campaign->sender = sender;
   auto checking = find_slips(call.control, &*request);
   Json slips = co_await std::move(checking);
-  if (sender.ends_at != 0 && request->plan.start_at >= sender.ends_at)
-    slips["warnings"].push_back("the token ends before start_at, which cancels the campaign");
+  add_token_warning(slips, request->plan, sender, call.control->wall());
   auto selecting = devices_of_request(&call, &*request);
   std::optional<std::vector<Bytes>> devices = co_await std::move(selecting);
   if (!devices) co_return lane_unreachable();
@@ -299,6 +324,9 @@ Answer list_campaigns(Call call) {
 
 // GET /v1/campaigns/ID
 Answer get_campaign(Call call) {
+  auto resolving = resolve_chosen_campaign(&call);
+  std::optional<HttpResponse> refusal = co_await std::move(resolving);
+  if (refusal) co_return std::move(*refusal);
   auto reading = read_campaign(call.control, call.request.path[2]);
   std::optional<Campaign> campaign = co_await std::move(reading);
   if (!campaign) co_return not_committed();
@@ -310,6 +338,9 @@ Answer get_campaign(Call call) {
 
 // DELETE /v1/campaigns/ID
 Answer cancel_campaign(Call call) {
+  auto resolving = resolve_chosen_campaign(&call);
+  std::optional<HttpResponse> refusal = co_await std::move(resolving);
+  if (refusal) co_return std::move(*refusal);
   bool is_cancelled = false;
   // The runner's own writes can come between the read and the write.
   for (const Patience patience{call.request, campaign_wait_seconds}; !patience.over();) {
@@ -355,6 +386,9 @@ Answer list_campaign_results(Call call) {
     co_return refuse(400,
                      "state must be pending, erased or the state of a command, such as failed");
   }
+  auto resolving = resolve_chosen_campaign(&call);
+  std::optional<HttpResponse> refusal = co_await std::move(resolving);
+  if (refusal) co_return std::move(*refusal);
   auto reading = read_campaign(call.control, call.request.path[2]);
   std::optional<Campaign> campaign = co_await std::move(reading);
   if (!campaign) co_return not_committed();

@@ -20,6 +20,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
     at!int The time of the change)"},
   {"Command", "A command to a device", R"(
     id!str Unique for the device
+    chosen_id:str The id that a token with command names chose; `id` also has that token's suffix
     device!str The device
     name!str The action
     payload!any Its arguments
@@ -33,7 +34,8 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
     sender:str The caller that sent it, as in the audit stream, or source:NAME
     token_id:str The id of the sender's token
     guard:Guard
-    queued_reason:str What delays it, for people)"},
+    queued_reason:str What delays it, for people
+    warnings:[str] When it is sent: present if the end of the token has shortened `expires_s`)"},
   {"Commands", "A device's commands, oldest first", R"(
     commands![Command]
     next:str)"},
@@ -47,6 +49,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
   {"CommandEvent", "The payload in the stream `commands`", R"(
     device!str The device
     id!str The command's id
+    chosen_id:str The id that a token with command names chose; `id` also has that token's suffix
     name!str The action
     group!str? The command's group
     state!CommandState
@@ -59,6 +62,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
   {"HeldCommand", "A command or campaign that waits for an operator", R"(
     device!str The device; empty for a campaign
     id!str Its id
+    chosen_id:str The id that a token with command names chose; `id` also has that token's suffix
     name!str The action
     created_at!int The time of its creation
     expires_at:int? The time at which a command expires
@@ -86,6 +90,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
     dry_run:bool Only count the devices)"},
   {"Campaign", "One command for many devices", R"(
     id!str Its name
+    chosen_id:str The id that a token with command names chose; `id` also has that token's suffix
     state!CampaignState
     command_id!str The id of each device's command
     command!Object The command of the request

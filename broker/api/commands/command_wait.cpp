@@ -6,6 +6,7 @@
 
 #include "broker/api/call/command_request.hpp"
 #include "broker/api/call/lane_calls.hpp"
+#include "broker/api/call/request_caller.hpp"
 #include "broker/api/commands/command_routes.hpp"
 #include "broker/session/command/ledger.hpp"
 
@@ -24,6 +25,15 @@ Call next_state_call(const Call& call, const Json& command) {
   return call.derive("GET", write_path(call.request.path) +
                                 write_path({command.at("id").get<Bytes>()}) +
                                 "?wait=1&version=" + command.at("version").dump());
+}
+
+// Adds `warnings` to a command whose expiry is the end of the caller's token.
+HttpResponse warn_of_cut_expiry(const HttpRequest& request, HttpResponse accepted) {
+  const WallMillis ends_at = caller_of(request).sender.ends_at;
+  std::optional<Json> command = ends_at != 0 ? parse_json(accepted.body) : std::nullopt;
+  if (!command || command->at("expires_at").get<WallMillis>() < ends_at) return accepted;
+  (*command)["warnings"].push_back(expiry_is_cut);
+  return reply(*command, accepted.status);
 }
 
 }  // namespace
@@ -57,9 +67,9 @@ std::optional<HttpResponse> use_idempotency_key(HttpRequest& request) {
 
 Answer await_final_state(Call call, HttpResponse accepted) {
   const std::uint64_t wait = *number_parameter(call.request.query, "wait", command_wait);
-  if (wait == 0 || accepted.status >= 300) co_return accepted;
+  if (accepted.status >= 300) co_return accepted;
   const Patience patience{call.request, wait};
-  std::optional<Json> command = parse_json(accepted.body);
+  std::optional<Json> command = wait != 0 ? parse_json(accepted.body) : std::nullopt;
   while (command && !is_final(*command) && !patience.over()) {
     Call poll = next_state_call(call, *command);
     poll.request.abandoned = [patience] { return patience.over(); };
@@ -73,7 +83,7 @@ Answer await_final_state(Call call, HttpResponse accepted) {
       co_await std::move(pausing);
     }
   }
-  co_return accepted;
+  co_return warn_of_cut_expiry(call.request, std::move(accepted));
 }
 
 }  // namespace naru::broker

@@ -51,6 +51,32 @@ awaitable<MaybeCommand> ask_command(Control* control, Bytes device, Bytes id) {
   return ask(control, control->shard_of(device), std::move(question));
 }
 
+// Returns the stored ids of the commands with this chosen id, or none if a command has this id.
+std::vector<Bytes> commands_chosen_as(const LaneState& lane, BytesView device, BytesView id) {
+  std::vector<Bytes> matches;
+  if (lane.ledger().find(device, id) != nullptr) return matches;
+  for (const BytesView stored : lane.devices().names_under(DeviceRowKind::sender, device)) {
+    const CommandRow* const row =
+        stored.starts_with(id) ? lane.ledger().find(device, stored) : nullptr;
+    if (row != nullptr && !id.empty() && chosen_id(CommandSenders::find(lane, *row), stored) == id)
+      matches.emplace_back(stored);
+  }
+  return matches;
+}
+
+// Replaces a chosen id in the request's path with the stored one. See own_ids.hpp.
+awaitable<std::optional<HttpResponse>> resolve_chosen_command(Call* call) {
+  if (!finds_by_chosen_id(call->request)) co_return std::nullopt;
+  std::vector<Bytes>& path = call->request.path;
+  Question<std::vector<Bytes>> question = [device = path[2], id = path[4]](ShardCore& core) {
+    return commands_chosen_as(core.lanes().lane(cluster::lane_of(device)), device, id);
+  };
+  auto asking =
+      ask<std::vector<Bytes>>(call->control, call->control->shard_of(path[2]), std::move(question));
+  const std::vector<Bytes> matches = co_await std::move(asking);
+  co_return use_only_match(matches, path[4]);
+}
+
 HttpResponse no_such_command(BytesView device, BytesView id) {
   return refuse(404, "device '" + Bytes{device} + "' has no command '" + Bytes{id} + "'");
 }
@@ -156,6 +182,9 @@ Answer post_command(Call call) {
 
 // GET /v1/devices/DEVICE/commands/ID?wait=S&version=V
 Answer get_command(Call call) {
+  auto resolving = resolve_chosen_command(&call);
+  std::optional<HttpResponse> refusal = co_await std::move(resolving);
+  if (refusal) co_return std::move(*refusal);
   const Bytes device = call.request.path[2];
   const Bytes id = call.request.path[4];
   const auto wait = number_parameter(call.request.query, "wait", {0, wait_seconds_max, 0});
@@ -208,6 +237,9 @@ Answer list_commands(Call call) {
 
 // DELETE /v1/devices/DEVICE/commands/ID
 Answer cancel_command(Call call) {
+  auto resolving = resolve_chosen_command(&call);
+  std::optional<HttpResponse> refusal = co_await std::move(resolving);
+  if (refusal) co_return std::move(*refusal);
   const Bytes device = call.request.path[2];
   const Bytes id = call.request.path[4];
   auto cancelled = std::make_shared<bool>(false);

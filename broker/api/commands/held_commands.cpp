@@ -44,6 +44,8 @@ Json held_on_shard(ShardCore& core) {
                                 {"created_at", row.created_at},
                                 {"expires_at", row.expires_wall},
                                 {"reason", is_restored ? "restore" : "clock"}});
+    if (const BytesView chosen = chosen_id(CommandSenders::find(lane, row), id); !chosen.empty())
+      part["commands"].back()["chosen_id"] = chosen;
   }
   part["earliest_time"] = earliest;
   return part;

@@ -6,7 +6,7 @@
 
 namespace naru::broker {
 
-Bytes command_event(const CommandRow& row, BytesView sender) {
+Bytes command_event(const CommandRow& row, const CommandSender& sender) {
   JsonObjectWriter event;
   event.text("device", row.device);
   event.text("id", row.id);
@@ -19,8 +19,10 @@ Bytes command_event(const CommandRow& row, BytesView sender) {
   if (row.steps.size() == 1) {
     event.raw("payload", row.payload);
     event.number("expires_at", row.expires_wall);
+    if (!sender.name.empty()) event.text("sender", sender.name);
   }
-  if (!sender.empty()) event.text("sender", sender);
+  if (const BytesView chosen = chosen_id(sender, row.id); !chosen.empty())
+    event.text("chosen_id", chosen);
   return event.finish();
 }
 

@@ -5,12 +5,13 @@
 // A pure function. Any thread.
 #pragma once
 
+#include "broker/session/command/command_sender.hpp"
 #include "storage/tables/records.hpp"
 
 namespace naru::broker {
 
-// Returns the JSON event for the row's last step. Only the first one has the command's payload.
-// `sender` is empty except in the first event.
-Bytes command_event(const storage::CommandRow& row, BytesView sender);
+// Returns the JSON event for the row's last step. Only the first one has the command's payload
+// and the sender's name.
+Bytes command_event(const storage::CommandRow& row, const CommandSender& sender);
 
 }  // namespace naru::broker

@@ -30,6 +30,13 @@ struct CommandSender {
   }
 };
 
+// Returns the id that a limited token has chosen, which is the stored one without "-TOKEN_ID".
+// Returns an empty string if the stored id has no such suffix.
+inline BytesView chosen_id(const CommandSender& sender, BytesView stored) {
+  if (!sender.is_limited || !stored.ends_with("-" + sender.token_id)) return {};
+  return stored.substr(0, stored.size() - sender.token_id.size() - 1);
+}
+
 struct LimitedTokens {
   std::shared_ptr<const std::set<Bytes>> ids{};  // Null until the node has read the record set.
   std::uint64_t records_version = 0;             // The version at which `ids` is complete.

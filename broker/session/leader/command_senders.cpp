@@ -15,14 +15,22 @@ const Bytes* find_sender_row(const LaneState& lane, const CommandRow& command) {
   return lane.devices().find({DeviceRowKind::sender, name_in(command.device, command.id)});
 }
 
-}  // namespace
-
-CommandSender CommandSenders::find(const LaneState& lane, const CommandRow& command) {
+CommandSender decode_sender(const Bytes* stored) {
   CommandSender sender;
-  const Bytes* const stored = find_sender_row(lane, command);
   // An unreadable sender counts as a revoked token.
   if (stored != nullptr && !storage::decode_row(*stored, sender)) return {.is_limited = true};
   return sender;
+}
+
+}  // namespace
+
+CommandSender CommandSenders::find(const LaneState& lane, const CommandRow& command) {
+  return decode_sender(find_sender_row(lane, command));
+}
+
+CommandSender CommandSenders::latest(const LaneState& lane, const CommandRow& command) const {
+  return decode_sender(
+      rows_.latest(lane, {DeviceRowKind::sender, name_in(command.device, command.id)}));
 }
 
 void CommandSenders::put(LaneState& lane, const CommandRow& command, const CommandSender& sender,

@@ -44,6 +44,8 @@ class CommandSenders {
 
   // Reads what is committed. The name is empty if the command has no stored sender.
   static CommandSender find(const LaneState& lane, const CommandRow& command);
+  // The same, with the changes that are not committed yet.
+  CommandSender latest(const LaneState& lane, const CommandRow& command) const;
   void put(LaneState& lane, const CommandRow& command, const CommandSender& sender,
            UnitDraft& unit);
   void erase(LaneState& lane, const CommandRow& command, UnitDraft& unit);

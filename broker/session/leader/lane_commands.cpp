@@ -206,7 +206,7 @@ bool LaneCommands::submit(const NewCommand& command, std::uint64_t request) {
   MessageRef message = waits ? nullptr : reserve_in_session(lane, row);
   UnitDraft unit{context_.units};
   supersede(lane, row, unit);
-  add_step(lane, row, CommandState::queued, unit, command.sender.name);
+  add_step(lane, row, CommandState::queued, unit, &command.sender);
   // These precede the command, which can be delivered as soon as it is applied.
   senders_.put(lane, row, command.sender, unit);
   if (command.guard) guards_.put(lane, row, *command.guard, unit);
@@ -217,11 +217,12 @@ bool LaneCommands::submit(const NewCommand& command, std::uint64_t request) {
 }
 
 void LaneCommands::add_step(LaneState& lane, CommandRow& row, CommandState state, UnitDraft& unit,
-                            BytesView sender) {
+                            const CommandSender* new_sender) {
   if (row.steps.size() >= progress_steps_max && state == state_of(row)) row.steps.pop_back();
   row.steps.push_back({state, context_.wall});
   const Bytes& stream = context_.settings.fleet.command_stream;
   if (stream.empty()) return;
+  const CommandSender sender = new_sender != nullptr ? *new_sender : senders_.latest(lane, row);
   const MessageRef event = make_device_event(
       publisher_, row.device, event_topic("commands", row.device), command_event(row, sender),
       {0, 0, context_.wall}, results_.event_properties(lane, row));
@@ -516,8 +517,9 @@ bool LaneCommands::append_step(LaneState& lane, BytesView device, BytesView id, 
   if (now == nullptr) return false;
   const bool is_withdrawal = state == CommandState::cancelled || state == CommandState::superseded;
   if (is_withdrawal && context_.ask(&CommandDelivery::has_left, lane, *now)) return false;
-  const bool is_progress = state == CommandState::running && state_of(*now) == state &&
-                           (counts_repeats || (!result.empty() && result != now->result));
+  const bool has_new_result = !result.empty() && result != now->result;
+  const bool is_progress = state_of(*now) == state && !has_ended(state) &&
+                           (counts_repeats || (state == CommandState::running && has_new_result));
   const bool is_result = has_ended(state) && device_may_report(state);
   if (!is_progress && !may_follow(state_of(*now), state) &&
       !(is_result && was_stopped_by_guard(*now)))

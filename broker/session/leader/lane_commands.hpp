@@ -94,8 +94,8 @@ class LaneCommands {
   void erase_result(LaneState& lane, const storage::CommandRow& row, UnitDraft& unit);
   // Returns the command with the changes that are not committed yet, or null.
   const storage::CommandRow* latest(LaneState& lane, BytesView device, BytesView id);
-  // Returns false if the command cannot take this state. With `counts_repeats`, running again is a
-  // step even if the result is the same.
+  // Returns false if the command cannot take this state. With `counts_repeats`, the open state that
+  // it already has is a further step, even if the result is the same.
   bool append_step(LaneState& lane, BytesView device, BytesView id, storage::CommandState state,
                    BytesView result, UnitDraft& unit, bool counts_repeats = false);
   // A withdrawal is final, but can come too late for a command that was sent. Records the device's
@@ -111,9 +111,9 @@ class LaneCommands {
   void resume(LaneState& lane, const storage::CommandRow& row);  // The same, when a hold has ended.
   // Keeps the order of each device's commands.
   void resume_where(LaneState& lane, const std::function<bool(const CommandRow&)>& is_due);
-  // Adds the step to the row, and its event to the unit.
+  // Adds the step to the row, and its event to the unit. `new_sender` is set for a new command.
   void add_step(LaneState& lane, storage::CommandRow& row, storage::CommandState state,
-                UnitDraft& unit, BytesView sender = {});
+                UnitDraft& unit, const CommandSender* new_sender = nullptr);
   // Ends the commands of limited tokens that have ended, and delivers those that were deferred.
   void follow_senders();
   // Delivers a command that was deferred, unless it must wait again.

@@ -174,6 +174,86 @@ def test_a_limited_token_cannot_take_the_id_of_another_caller(broker):
     assert renter.get("/v1/campaigns/recall").expect()["id"] == campaigns[0]
 
 
+def test_a_backend_cancels_by_the_id_that_a_token_chose(start_broker, join):
+    broker = start_broker(BROKER_SETTINGS)
+    command = send(renter_of(broker), "hired", {**UNLOCK, "id": "trip-7"})
+    assert (command["id"], command["chosen_id"]) == (f"trip-7-{command['token_id']}", "trip-7")
+    broker.crash_and_restart()
+    assert broker.get("/v1/devices/hired/commands/trip-7")["id"] == command["id"]
+    assert broker.get("/v1/devices/hired/commands")["commands"][0]["chosen_id"] == "trip-7"
+    assert broker.api("GET", "/v1/devices/hired/commands/trip")[0] == 404
+    assert "chosen id\ttrip-7" in run_naru(broker, "cmd", "show", "hired", "trip-7").stdout
+    assert run_naru(broker, "cmd", "cancel", "hired", "trip-7").returncode == 0
+    assert received(take_commands(join(broker, V5, "hired"))) == []
+    assert [(each["id"], each["chosen_id"], each["state"]) for each in command_events(broker)] == [
+        (command["id"], "trip-7", state) for state in ("queued", "cancelled")]
+
+
+@pytest.mark.parametrize("is_campaign", [False, True])
+def test_an_exact_id_wins_and_a_chosen_one_must_be_unique(broker, is_campaign):
+    first, second, backend = renter_of(broker), renter_of(broker), client_of(broker, "commander")
+    path = "/v1/campaigns/both" if is_campaign else "/v1/devices/twice/commands/both"
+
+    def create(api):
+        return (schedule(api, "planned", id="both", start_at=LATER) if is_campaign
+                else send(api, "twice", {**UNLOCK, "id": "both"}))
+
+    own = create(first)
+    assert own["chosen_id"] == "both" and backend.get(path).expect()["id"] == own["id"]
+    second.get(path).expect(404)
+    second.delete(path).expect(404)
+    other = create(second)
+    backend.get(path).expect(409)
+    assert own["id"] in backend.delete(path).error(409)
+    assert second.get(path).expect()["id"] == other["id"]
+    assert "chosen_id" not in create(backend)
+    assert backend.delete(path).expect()["id"] == "both"
+    assert first.delete(path).expect()["id"] == own["id"]
+
+
+def test_a_token_with_a_range_of_time_finds_no_chosen_id(broker):
+    send(renter_of(broker), "ranged", {**UNLOCK, "id": "mine"})
+    viewer = client_of(broker, "viewer", **{"from": 1_700_000_000_000})
+    viewer.get("/v1/devices/ranged/commands/mine").expect(404)
+
+
+def test_a_reply_does_not_use_the_chosen_id(broker, join):
+    command = send(renter_of(broker), "replier", {**UNLOCK, "id": "open"})
+    join(broker, V5, "replier").publish("vehicles/replier/commands/open/reply",
+                                        '{"state": "succeeded"}', 1)
+    assert state_of(broker, command) == "queued"
+
+
+def test_each_node_finds_a_chosen_id(servers):
+    with contextlib.closing(ReplicatedCluster(3, with_api("shards 1"))) as cluster:
+        servers.extend(cluster.nodes)
+        nodes = cluster.start().nodes
+        await_settled(nodes)
+        await_format(nodes)
+        renter, other = (create_token(nodes[0], "commander", commands=["unlock"]) for _ in "ab")
+        for number, node in enumerate(nodes):
+            command = send(ApiClient(nodes[0], renter), "car", {**UNLOCK, "id": f"n{number}"})
+            path = f"/v1/devices/car/commands/n{number}"
+            stranger = ApiClient(node, other)
+            wait_until(lambda api=stranger: api.get("/v1/identity").status == 200)
+            stranger.get(path).expect(404)
+            stranger.delete(path).expect(404)
+            assert node.get(path)["chosen_id"] == f"n{number}"
+            assert node.api("DELETE", path)[1]["id"] == command["id"]
+
+
+def test_an_expiry_that_the_token_cuts_gets_a_warning(broker):
+    secret = create_token(broker, "commander", commands=["unlock"], expires_s=3600)
+    api, long = ApiClient(broker, secret), {**UNLOCK, "expires_s": 86_400}
+    assert "warnings" not in send(api, "cut") and "warnings" not in schedule(api, "cut")
+    for answer in (send(api, "cut", long), schedule(api, "cut", command=long),
+                   api.post("/v1/devices/cut/commands?wait=1", long).expect(201)):
+        assert "the token ends before expires_s" in answer["warnings"][0]
+    done = run_naru(broker, "cmd", "send", "cut", "unlock", "--expires", "1d",
+                    NARU_URL=f"http://127.0.0.1:{broker.listeners[-1][1]}", NARU_TOKEN=secret)
+    assert done.returncode == 0 and "the token ends before expires_s" in done.stderr
+
+
 @pytest.mark.parametrize("dots", [".", ".."])
 def test_an_id_that_no_url_can_address_is_refused(broker, dots):
     api, path = client_of(broker), "/v1/devices/dots/commands"

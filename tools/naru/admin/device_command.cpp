@@ -145,12 +145,15 @@ Result<Json> post_command(ControlClient& broker, const SendOptions& options, con
   warn_if_unknown_device(broker, options.device);
   if (warn_of_unknown_names(broker, "guard", options.guard)) {
     const auto meant =
-        options.campaign.confirmation.require("the guard may not work as it is meant to");
+        options.campaign.confirmation.require(broker, "the guard may not work as it is meant to");
     if (!meant) return meant.error();
   }
   auto command = broker.call(
       {.method = "POST", .path = commands_path(options.device), .body = json_text(body)});
-  if (command) return command;
+  if (command) {
+    print_warnings(*command);
+    return command;
+  }
   return with_repeat_advice(command.error(), "command",
                             "naru cmd list " + options.device + " --open", body);
 }
@@ -239,6 +242,7 @@ Outcome run_one(ControlClient& broker, bool json, const CommandOptions& options,
   if (command->contains("guard")) table.add({"guard", member_cell(*command, "guard")});
   if (command->contains("queued_reason"))
     table.add({"reason", member_cell(*command, "queued_reason")});
+  if (command->contains("chosen_id")) table.add({"chosen id", member_cell(*command, "chosen_id")});
   if (command->contains("sender")) table.add({"sender", member_cell(*command, "sender")});
   table.add({"expires", time_cell(*command, "expires_at")});
   for (const Json& state : find_member(*command, "states")) {
