@@ -27,6 +27,14 @@ std::optional<DeviceProtocol::Event> LaneAwsIot::describe_presence(BytesView dev
   return Event{std::move(event.topic), std::move(event.payload)};
 }
 
+void LaneAwsIot::add_instructions(LaneState& lane, BytesView device,
+                                  std::vector<DeviceReplies::Reply>& instructions) {
+  for (DeviceReplies::Reply& delta : shadows_.deltas(device))
+    instructions.push_back(std::move(delta));
+  if (auto notice = jobs_.notice_for_followers(lane, device))
+    instructions.push_back(std::move(*notice));
+}
+
 bool LaneAwsIot::watches_state(BytesView device) {
   return has_state_topics(device) &&
          replies_.is_wanted(shadow_topic(device, {}) + "/update/documents");
@@ -44,7 +52,8 @@ void LaneAwsIot::on_state_written(BytesView device, const DeviceState* previous,
 
 void LaneAwsIot::on_resumed(BytesView device) {
   if (!has_state_topics(device)) return;
-  shadows_.repeat_deltas(device);
+  for (DeviceReplies::Reply& delta : shadows_.deltas(device))
+    replies_.add(device, std::move(delta));
   jobs_.repeat_notices(context_.led(cluster::lane_of(device)), device);
 }
 

@@ -18,6 +18,8 @@ class LaneAwsIot final : public DeviceProtocol {
 
   bool serve(const hop::StreamAppend& append) override;
   std::optional<Event> describe_presence(BytesView device, const PresenceRow& row) const override;
+  void add_instructions(LaneState& lane, BytesView device,
+                        std::vector<DeviceReplies::Reply>& instructions) override;
   bool watches_state(BytesView device) override;
   bool streams_state(BytesView device) override;
   void on_state_written(BytesView device, const DeviceState* previous, const DeviceState& current,

@@ -11,6 +11,7 @@
 #include "broker/session/leader/lane_outboxes.hpp"
 #include "broker/session/publish/publisher.hpp"
 #include "broker/session/topics/device_topics.hpp"
+#include "storage/base/behaviour_table.hpp"
 
 namespace naru::broker {
 namespace {
@@ -25,15 +26,30 @@ auto job_order(const CommandRow& row, CommandState state) {
   return std::tuple{!is_job_in_progress(state), row.created_at, BytesView{row.id}};
 }
 
-// The response to start-next can be lost, so only the device's own report outlasts the expiry.
-bool is_job_overdue(const CommandRow& row, StoreMillis now) {
-  return (state_of(row) == CommandState::running ? due_at(row) : row.expires_at) <= now;
+bool starts_as_accepted(const LaneContext& context) {
+  return applies(context.settings.fleet.behaviour, Difference::started_job_accepted);
+}
+
+// Where a started job is `accepted`, only the device's own report outlasts the expiry.
+bool is_job_overdue(const CommandRow& row, const LaneContext& context) {
+  const bool ends_at_expiry = starts_as_accepted(context) && state_of(row) != CommandState::running;
+  return (ends_at_expiry ? row.expires_at : due_at(row)) <= context.store_now;
+}
+
+// Returns true if start-next has started the job, and the device has not reported on it since.
+// start_next() marks a `running` job by a second step `delivered`, where the difference matters.
+bool awaits_first_report(const CommandRow& row) {
+  using enum CommandState;
+  const std::size_t steps = row.steps.size();
+  return state_of(row) == accepted ||
+         (state_of(row) == running && steps >= 3 && row.steps[steps - 3].state == delivered &&
+          row.steps[steps - 2].state == delivered);
 }
 
 // An overdue job stays in the lists, so that its device can report on it, but is never the next.
 std::vector<const CommandRow*> without_overdue(std::vector<const CommandRow*> rows,
-                                               StoreMillis now) {
-  std::erase_if(rows, [now](const CommandRow* row) { return is_job_overdue(*row, now); });
+                                               const LaneContext& context) {
+  std::erase_if(rows, [&](const CommandRow* row) { return is_job_overdue(*row, context); });
   return rows;
 }
 
@@ -103,12 +119,12 @@ bool LaneJobs::shows_document(LaneState& lane, const CommandRow& row) {
   const CommandState state = state_of(row);
   if (state == CommandState::rejected) return !LaneGuards::find(lane, row);
   if (has_ended(state)) return device_may_report(state);
-  return !is_job_overdue(row, context_.store_now) &&
-         (state != CommandState::accepted || commands_.may_repeat(lane, row));
+  return !is_job_overdue(row, context_) &&
+         (!awaits_first_report(row) || commands_.may_repeat(lane, row));
 }
 
 const CommandRow* LaneJobs::next_job(LaneState& lane, const Rows& rows, bool is_fetch) {
-  for (const CommandRow* row : without_overdue(rows, context_.store_now)) {
+  for (const CommandRow* row : without_overdue(rows, context_)) {
     if (!is_fetch || hand_out(lane, *row)) return row;
   }
   return nullptr;
@@ -188,7 +204,15 @@ void LaneJobs::start_next(Exchange& exchange) {
   const Bytes id = row->id;
   const bool with_document = shows_document(exchange.lane, *row);
   if (!is_job_in_progress(state_of(*row))) {
-    commands_.append_step(exchange.lane, thing, id, CommandState::accepted,
+    const CommandState started =
+        starts_as_accepted(context_) ? CommandState::accepted : CommandState::running;
+    // This response can be lost, so each later fetch checks the guard and the sender's token again.
+    const bool has_checks = LaneGuards::find(exchange.lane, *row) ||
+                            CommandSenders::find(exchange.lane, *row).is_limited;
+    if (started == CommandState::running && has_checks)
+      commands_.append_step(exchange.lane, thing, id, CommandState::delivered, {}, exchange.unit,
+                            true);
+    commands_.append_step(exchange.lane, thing, id, started,
                           exchange.message.member("statusDetails").raw, exchange.unit);
   }
   exchange.response.raw(
@@ -311,7 +335,7 @@ void LaneJobs::on_committed(LaneState& lane, const CommandRow& row) {
   const bool wants_list = was_pending != is_pending && replies_.is_wanted(list_topic);
   if (!wants_list && !replies_.is_wanted(next_topic)) return;
 
-  const Rows listed = pending(lane, row.device), rows = without_overdue(listed, context_.store_now);
+  const Rows listed = pending(lane, row.device), rows = without_overdue(listed, context_);
   const auto other =
       std::ranges::find_if(rows, [&](const CommandRow* each) { return each->id != row.id; });
   const auto is_first = [&](CommandState state) {
@@ -333,20 +357,32 @@ bool LaneJobs::is_listening(LaneState& lane, BytesView device, BytesView topic) 
   return publisher_.has_subscriber(topic, clients_.route_of(lane, device));
 }
 
-void LaneJobs::repeat_notices(LaneState& lane, BytesView device) {
-  if (!may_be_online(device)) return;
+bool LaneJobs::repeats_next(LaneState& lane, BytesView device, const Rows& listed) const {
   constexpr std::size_t recent_max = 10;
-  const Rows listed = pending(lane, device), rows = without_overdue(listed, context_.store_now);
   const auto is_withdrawn_job = [&](const CommandRow* row) {
     return was_withdrawn_from_device(*row) && is_job(*row);
   };
-  if (listed.empty() &&
-      std::ranges::none_of(lane.ledger().of(device, recent_max), is_withdrawn_job))
-    return;
-  const bool is_next_queued = !rows.empty() && !is_job_in_progress(state_of(*rows.front()));
-  notify_list(device, listed);
+  if (listed.empty())
+    return std::ranges::any_of(lane.ledger().of(device, recent_max), is_withdrawn_job);
   // An empty notice would tell the device to abandon an overdue job.
-  if (listed.empty() || is_next_queued) notify_next(lane, device, rows);
+  const Rows rows = without_overdue(listed, context_);
+  return !rows.empty() && !is_job_in_progress(state_of(*rows.front()));
+}
+
+void LaneJobs::repeat_notices(LaneState& lane, BytesView device) {
+  if (!may_be_online(device)) return;
+  const Rows listed = pending(lane, device);
+  const bool with_next = repeats_next(lane, device, listed);
+  if (with_next || !listed.empty()) notify_list(device, listed);
+  if (with_next) notify_next(lane, device, without_overdue(listed, context_));
+}
+
+std::optional<DeviceReplies::Reply> LaneJobs::notice_for_followers(LaneState& lane,
+                                                                   BytesView device) {
+  if (!may_be_online(device)) return std::nullopt;
+  const Rows listed = pending(lane, device);
+  if (!repeats_next(lane, device, listed)) return std::nullopt;
+  return next_notice(lane, device, without_overdue(listed, context_), false);
 }
 
 void LaneJobs::notify_list(BytesView device, Rows rows) {
@@ -364,16 +400,23 @@ void LaneJobs::notify_list(BytesView device, Rows rows) {
 void LaneJobs::notify_next(LaneState& lane, BytesView device, const Rows& rows) {
   const Bytes topic = job_topic(device, "notify-next");
   if (!replies_.is_wanted(topic)) return;
-  // Only a notice to the device's own client counts as a fetch. This lane cannot tell its programs
-  // from other subscribers, so a job that is announced to them stays queued, and a guard that
-  // fails only withholds the notice.
-  const bool is_fetch = is_listening(lane, device, topic);
+  if (auto notice = next_notice(lane, device, rows, is_listening(lane, device, topic)))
+    replies_.add(device, std::move(*notice));
+}
+
+// Only a notice to the device's own client counts as a fetch. This lane cannot tell its programs
+// from other subscribers, so a job that is announced to them stays queued, and a guard that fails
+// only withholds the notice.
+std::optional<DeviceReplies::Reply> LaneJobs::next_notice(LaneState& lane, BytesView device,
+                                                          const Rows& rows, bool is_fetch) {
+  const Bytes topic = job_topic(device, "notify-next");
   if (!is_fetch && !rows.empty() && LaneGuards::find(lane, *rows.front())) {
     const bool may_reach_program = !context_.settings.fleet.client_id_suffixes.empty() &&
                                    clients_.find(device) != nullptr &&
                                    publisher_.has_subscriber(topic);
     const bool has_started = is_job_in_progress(state_of(*rows.front()));
-    if (!may_reach_program || (!has_started && !commands_.may_repeat(lane, *rows.front()))) return;
+    if (!may_reach_program || (!has_started && !commands_.may_repeat(lane, *rows.front())))
+      return std::nullopt;
   }
   const CommandRow* const next = next_job(lane, rows, is_fetch);
   // If the end of an earlier job is not committed yet, that commit announces the next job.
@@ -381,13 +424,13 @@ void LaneJobs::notify_next(LaneState& lane, BytesView device, const Rows& rows) 
     const bool is_earlier = next == nullptr || job_order(*stored, state_of(*stored)) <
                                                    job_order(*next, state_of(*next));
     const CommandRow& latest = *commands_.latest(lane, device, stored->id);
-    if (is_earlier && has_ended(state_of(latest)) && is_job(latest)) return;
+    if (is_earlier && has_ended(state_of(latest)) && is_job(latest)) return std::nullopt;
   }
   JsonObjectWriter notice;
   if (next != nullptr)
     notice.raw("execution", job_execution_json(*next, shows_document(lane, *next)));
-  replies_.add(device, DeviceReplies::Reply::instruction(
-                           topic, AwsMessage{{}}.finish_response(notice, context_.wall)));
+  return DeviceReplies::Reply::instruction(topic,
+                                           AwsMessage{{}}.finish_response(notice, context_.wall));
 }
 
 }  // namespace naru::broker

@@ -8,12 +8,12 @@
 #pragma once
 
 #include "broker/fleet/aws_iot/job_documents.hpp"
+#include "broker/fleet/lane/device_replies.hpp"
 #include "broker/session/leader/lane_context.hpp"
 #include "broker/session/topics/aws_topics.hpp"
 
 namespace naru::broker {
 
-class DeviceReplies;
 class LaneClients;
 class LaneCommands;
 class LaneOutboxes;
@@ -38,6 +38,8 @@ class LaneJobs {
   void add_event(LaneState& lane, const CommandRow& row, UnitDraft& unit);
   // Publishes both again if a job is pending or was withdrawn, but announces no job in progress.
   void repeat_notices(LaneState& lane, BytesView device);
+  // Returns the notify-next that repeat_notices() would publish, but as no fetch.
+  std::optional<DeviceReplies::Reply> notice_for_followers(LaneState& lane, BytesView device);
   bool is_job(const CommandRow& row) const;
 
  private:
@@ -67,6 +69,11 @@ class LaneJobs {
   bool is_listening(LaneState& lane, BytesView device, BytesView topic);
   void notify_list(BytesView device, Rows rows);
   void notify_next(LaneState& lane, BytesView device, const Rows& rows);
+  // Returns nothing if the notice must be withheld.
+  std::optional<DeviceReplies::Reply> next_notice(LaneState& lane, BytesView device,
+                                                  const Rows& rows, bool is_fetch);
+  // Returns true if a notify-next is worth repeating. `listed` is the result of pending().
+  bool repeats_next(LaneState& lane, BytesView device, const Rows& listed) const;
 
   // Returns true while a waiting guard hides the job from its device.
   bool is_held(LaneState& lane, const CommandRow& row);

@@ -62,17 +62,18 @@ Bytes times_of_values(const LaneContext& context,
   return times.as_property();
 }
 
-void add_shadow_delta(const LaneContext& context, DeviceReplies& replies, ShadowName shadow,
-                      const DeviceState& state, const AwsMessage& request) {
+std::optional<DeviceReplies::Reply> shadow_delta(const LaneContext& context, DeviceReplies& replies,
+                                                 ShadowName shadow, const DeviceState& state,
+                                                 const AwsMessage& request) {
   Bytes delta = shadow_delta_json(state, request, context.wall);
-  if (delta.empty()) return;
+  if (delta.empty()) return std::nullopt;
   auto reply = DeviceReplies::Reply::instruction(
       shadow_topic(shadow.thing, shadow.name) + "/update/delta", std::move(delta));
   if (replies.has_rule(reply.topic)) {  // Only a record needs the times.
     const StateLeaves quoted = state.desired.missing_from(state.reported);
     reply.properties = times_of_values(context, {&quoted});
   }
-  replies.add(shadow.thing, std::move(reply));
+  return reply;
 }
 
 // The SDKs queue updates while they are offline, and do not mark them. No rule names the field of
@@ -304,14 +305,17 @@ ShadowVerdict LaneShadows::erase(ShadowName shadow, const AwsMessage& message,
   return accept(shadow, "delete", shadow_deleted_json(version, message, context_.wall), unit);
 }
 
-void LaneShadows::repeat_deltas(BytesView thing) {
+std::vector<DeviceReplies::Reply> LaneShadows::deltas(BytesView thing) {
+  std::vector<DeviceReplies::Reply> found;
   std::vector<Bytes> shadows = load_index(thing).names();
   shadows.emplace_back();
   for (const Bytes& name : shadows) {
-    if (replies_.is_wanted(shadow_topic(thing, name) + "/update/delta"))
-      add_shadow_delta(context_, replies_, {thing, name}, open({thing, name}).state,
-                       AwsMessage{{}});
+    if (!replies_.is_wanted(shadow_topic(thing, name) + "/update/delta")) continue;
+    const ShadowName shadow{thing, name};
+    if (auto delta = shadow_delta(context_, replies_, shadow, open(shadow).state, AwsMessage{{}}))
+      found.push_back(std::move(*delta));
   }
+  return found;
 }
 
 void LaneShadows::announce(ShadowName shadow, const DeviceState* previous,
@@ -319,7 +323,9 @@ void LaneShadows::announce(ShadowName shadow, const DeviceState* previous,
                            UnitDraft& unit) {
   if (!has_state_topics(shadow.thing)) return;
   const Bytes topic = shadow_topic(shadow.thing, shadow.name) + "/update/";
-  if (with_delta) add_shadow_delta(context_, replies_, shadow, current, request);
+  if (auto delta =
+          with_delta ? shadow_delta(context_, replies_, shadow, current, request) : std::nullopt)
+    replies_.add(shadow.thing, std::move(*delta));
   if (previous == nullptr || !replies_.is_wanted(topic + "documents")) return;
   DeviceReplies::Reply documents{topic + "documents",
                                  shadow_documents_json(*previous, current, request, context_.wall)};

@@ -13,7 +13,6 @@
 
 namespace naru::broker {
 
-class DeviceReplies;
 class DeviceRows;
 
 struct ShadowName {
@@ -38,7 +37,8 @@ class LaneShadows {
   // Publishes the delta of a change that was just written, and with `previous` its documents.
   void announce(ShadowName shadow, const DeviceState* previous, const DeviceState& current,
                 bool with_delta, const AwsMessage& request, UnitDraft& unit);
-  void repeat_deltas(BytesView thing);
+  // Returns the current deltas that have a subscriber or a rule.
+  std::vector<DeviceReplies::Reply> deltas(BytesView thing);
 
  private:
   // Each adds its writes to the unit and its accepted response to the replies, and returns that

@@ -10,6 +10,7 @@
 #include <vector>
 #include "broker/fleet/device/device_state.hpp"
 #include "broker/fleet/device/presence_row.hpp"
+#include "broker/fleet/lane/device_replies.hpp"
 #include "broker/session/hop/hops_to_lane.hpp"
 #include "broker/session/leader/device_hooks.hpp"
 
@@ -28,6 +29,9 @@ class DeviceProtocol : public DeviceEvents, public CommandDelivery {
                                                  const PresenceRow& /*row*/) const {
     return std::nullopt;
   }
+  // Adds the device's current deltas and job notice, without changing the state of a job.
+  virtual void add_instructions(LaneState& /*lane*/, BytesView /*device*/,
+                                std::vector<DeviceReplies::Reply>& /*instructions*/) {}
   // Returns true if on_state_written() needs each version of the state, and the one before it.
   virtual bool watches_state(BytesView /*device*/) { return false; }
   // Returns true if on_state_written() makes a message that a rule reads.

@@ -59,7 +59,8 @@ void DeviceReplies::end_turn(LiveSink& live) {
   constexpr StoreMillis instruction_lifetime = 5'000;
   if (ready_.empty()) return;
   for (const auto& [device, each] : std::exchange(ready_, {})) {
-    if (each.connection == 0 && !publisher_.is_wanted(each.topic)) continue;
+    const bool is_published = each.connection == 0 && each.followers.empty();
+    if (is_published && !publisher_.is_wanted(each.topic)) continue;
     storage::MessageView view;
     view.origin = publisher_.next_origin();
     view.stamp.received_at = context_.wall;
@@ -69,15 +70,21 @@ void DeviceReplies::end_turn(LiveSink& live) {
     view.properties = each.properties;
     view.topic = each.topic;
     view.payload = each.payload;
-    if (each.connection == 0) {
+    if (is_published) {
       publisher_.publish(view, nullptr, {}, Publisher::Attempt::only, {}, live);
       continue;
     }
+    const Carried message{storage::Message::make(view)};
+    for (const Delivery& follower : each.followers) {
+      if (context_.settings.leader_of(follower.place) == nowhere) continue;
+      context_.to_leader_of(follower.place,
+                            hop::PublishTo{message, {follower}, Repeat::none, ReplyTo{}});
+    }
+    if (each.connection == 0) continue;
     const Delivery delivery{
         Route::Kind::connection, place_of(each.connection), each.connection, 0, {}};
-    context_.to_front(
-        each.connection,
-        hop::PublishTo{Carried{storage::Message::make(view)}, {delivery}, Repeat::none, ReplyTo{}});
+    context_.to_front(each.connection,
+                      hop::PublishTo{message, {delivery}, Repeat::none, ReplyTo{}});
   }
 }
 

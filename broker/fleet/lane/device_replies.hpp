@@ -25,6 +25,8 @@ class DeviceReplies {
     // so no session resends it. A session that resumes gets the current ones.
     bool is_instruction = false;
     Bytes properties{};
+    // If there are any, only these sessions get the message, and no rule. See InstructionReplays.
+    std::vector<Delivery> followers{};
 
     static Reply instruction(Bytes on_topic, Bytes json) {
       return {std::move(on_topic), std::move(json), 0, true};

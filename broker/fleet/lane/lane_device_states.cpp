@@ -25,6 +25,15 @@ StateVerdict no_state(BytesView device) {
   return {404, "device '" + Bytes{device} + "' has no state"};
 }
 
+std::optional<DeviceReplies::Reply> delta_message(BytesView device, const DeviceState& state,
+                                                  BytesView delta) {
+  if (delta == "{}" || !has_state_topics(device)) return std::nullopt;
+  JsonObjectWriter payload;
+  payload.number("version", state.version);
+  payload.raw("delta", delta);
+  return DeviceReplies::Reply::instruction(state_topic(device, "delta"), payload.finish());
+}
+
 }  // namespace
 
 LaneDeviceStates::Draft LaneDeviceStates::open(BytesView device) const {
@@ -85,7 +94,8 @@ void LaneDeviceStates::write(Draft& draft, UnitDraft& unit) {
   write_watch(draft, unit);
   const Bytes delta = draft.state.delta_json();
   if (delta != draft.old_delta && clients_.find_device(draft.device) != nullptr) {
-    publish_delta(draft.device, draft.state, delta);
+    if (auto message = delta_message(draft.device, draft.state, delta))
+      replies_.add(draft.device, std::move(*message));
   }
 }
 
@@ -181,20 +191,14 @@ bool LaneDeviceStates::is_watched(BytesView device) const {
                              [&](DeviceProtocol* each) { return each->watches_state(device); });
 }
 
-void LaneDeviceStates::publish_delta(BytesView device, const DeviceState& state, BytesView delta) {
-  if (delta == "{}" || !has_state_topics(device)) return;
-  JsonObjectWriter payload;
-  payload.number("version", state.version);
-  payload.raw("delta", delta);
-  replies_.add(device,
-               DeviceReplies::Reply::instruction(state_topic(device, "delta"), payload.finish()));
-}
-
-void LaneDeviceStates::send_delta(LaneState& lane, BytesView device) {
+void LaneDeviceStates::add_delta(LaneState& lane, BytesView device,
+                                 std::vector<DeviceReplies::Reply>& deltas) {
   if (context_.settings.fleet.devices_per_lane == 0) return;
   const Bytes* const row = rows_.latest(lane, {DeviceRowKind::state, device});
   if (row == nullptr) return;
-  if (const auto state = decode_state(row)) publish_delta(device, *state, state->delta_json());
+  const auto state = decode_state(row);
+  if (auto delta = state ? delta_message(device, *state, state->delta_json()) : std::nullopt)
+    deltas.push_back(std::move(*delta));
 }
 
 // ---- the API -----------------------------------------------------------------------------------

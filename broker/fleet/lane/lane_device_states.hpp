@@ -58,8 +58,8 @@ class LaneDeviceStates {
   // Each answers the append.
   void on_update(const hop::StreamAppend& append);
   void on_get(const hop::StreamAppend& append);
-  // Publishes the device's delta if it has one.
-  void send_delta(LaneState& lane, BytesView device);
+  // Adds the device's delta if it has one.
+  void add_delta(LaneState& lane, BytesView device, std::vector<DeviceReplies::Reply>& deltas);
 
   StateFitness& fitness() { return fitness_; }
   GuardRuns& runs() { return runs_; }
@@ -113,7 +113,6 @@ class LaneDeviceStates {
   void forget_fixes(const Draft& draft, UnitDraft& unit);
   // An empty value deletes the row.
   void put_if_changed(const Draft& draft, DeviceRowKind kind, Bytes value, UnitDraft& unit);
-  void publish_delta(BytesView device, const DeviceState& state, BytesView delta);
   void reject(const hop::StreamAppend& append, const Verdict& verdict);
 
   LaneContext& context_;

@@ -11,10 +11,12 @@ namespace naru::broker {
 
 namespace {
 
-enum class DeviceRequest : std::uint8_t { get, update, delta, gap, of_protocol };
+enum class DeviceRequest : std::uint8_t { get, update, delta, gap, replay, of_protocol };
 
 DeviceRequest request_in(const hop::StreamAppend& append) {
   if (append.message.message->view().topic.starts_with("$gateway/")) return DeviceRequest::gap;
+  if (append.message.message->view().topic == InstructionReplays::request_topic)
+    return DeviceRequest::replay;
   const auto topic = parse_state_topic(append.message.message->view().topic);
   if (!topic) return DeviceRequest::of_protocol;
   if (topic->operation == "get") return DeviceRequest::get;
@@ -46,7 +48,8 @@ LaneFleet::LaneFleet(LaneContext& context, DeviceRows& rows, const LaneClients& 
       alerts_(context, rows, streams, outboxes, publisher),
       states_(context, rows, clients, replies_, enabled_, alerts_),
       telemetry_(context, streams, states_),
-      guards_(context, rows, states_, telemetry_, presence_) {}
+      guards_(context, rows, states_, telemetry_, presence_),
+      replays_(context, states_, replies_, enabled_) {}
 
 void LaneFleet::connect(DeviceProtocols all, DeviceProtocols enabled) {
   all_ = std::move(all);
@@ -77,6 +80,7 @@ void LaneFleet::on(hop::StreamAppend& append) {
     case DeviceRequest::update: return states_.on_update(append);
     case DeviceRequest::delta: return context_.notify(&DeviceEvents::on_resumed, append.key);
     case DeviceRequest::gap: return apply_gap(context_, states_, append);
+    case DeviceRequest::replay: return replays_.on(append);
     case DeviceRequest::of_protocol: break;
   }
   for (DeviceProtocol* const protocol : all_) {
@@ -109,6 +113,7 @@ void LaneFleet::on_tick() {
   flush();
   presence_.tick();
   alerts_.tick();
+  replays_.tick();
   states_.fitness().store_deferred();
   states_.runs().sweep();
 }
@@ -120,7 +125,9 @@ void LaneFleet::on_connected(const Presence& presence) {
 }
 
 void LaneFleet::on_resumed(BytesView device) {
-  states_.send_delta(context_.led(cluster::lane_of(device)), device);
+  std::vector<DeviceReplies::Reply> deltas;
+  states_.add_delta(context_.led(cluster::lane_of(device)), device, deltas);
+  for (DeviceReplies::Reply& delta : deltas) replies_.add(device, std::move(delta));
 }
 
 void LaneFleet::on_row_settled(LaneState& lane, DeviceRowName name, bool has_failed) {

@@ -8,6 +8,7 @@
 
 #include "broker/fleet/lane/device_index.hpp"
 #include "broker/fleet/lane/guard_check.hpp"
+#include "broker/fleet/lane/instruction_replays.hpp"
 
 namespace naru::broker {
 
@@ -42,6 +43,9 @@ class LaneFleet final : public DeviceEvents, public CommandDelivery {
   void flush() override { telemetry_.flush(); }
   void on_connected(const Presence& presence) override;
   void on_resumed(BytesView device) override;
+  void on_session_resumed(LaneState& lane, const Session& session) override {
+    replays_.request(lane, session);
+  }
   void on_disconnected(const hop::Detach& detach) override {
     flush();
     presence_.on_disconnected(detach);
@@ -76,6 +80,7 @@ class LaneFleet final : public DeviceEvents, public CommandDelivery {
   LaneDeviceStates states_;
   LaneTelemetry telemetry_;
   GuardCheck guards_;
+  InstructionReplays replays_;
 };
 
 }  // namespace naru::broker

@@ -71,6 +71,7 @@ inline constexpr std::uint8_t retain_flag = 4;  // Of Delivery::options.
 // Of Delivery::options: not where its client is the sender, whose session may be another by now.
 inline constexpr std::uint8_t not_to_sender = 16;
 // Of storage::Reference::options: a retained message for a new subscription, and no publish.
+// Of Delivery::options: a replayed delta or job notice, which no filter has matched yet.
 inline constexpr std::uint8_t copy_flag = 32;
 
 // Whether a message may come to a lane more than once, under its origin.

@@ -28,6 +28,8 @@ class DeviceEvents {
   virtual void on_disconnected(const hop::Detach& /*detach*/) {}
   // The device may have missed notifications, while it was offline or its lane changed leaders.
   virtual void on_resumed(BytesView /*device*/) {}
+  // The same for a persistent session, whose filters can follow other devices.
+  virtual void on_session_resumed(LaneState& /*lane*/, const Session& /*session*/) {}
   virtual void on_row_settled(LaneState& /*lane*/, DeviceRowName /*name*/, bool /*has_failed*/) {}
   // A record that stores or erases the client's session was applied, or has failed.
   virtual void on_session_settled(LaneState& /*lane*/, BytesView /*client_id*/) {}

@@ -272,6 +272,7 @@ void LaneClients::committed(LaneState& lane, const Bytes& client_id) {
       session.connection = (*presence)->connection;
       session.epoch = (*presence)->epoch;
       request_instructions(context_, session);
+      context_.notify(&DeviceEvents::on_session_resumed, lane, session);
       session.queue.attach((*presence)->window);
       parts_.groups.tell_all(lane, session);
       parts_.queues.touch(lane, session);

@@ -33,6 +33,17 @@ bool is_queued_at_qos0(const ShardSettings& settings, const Session* session,
   return !session->queue.attached() || session->queue.waiting() > session->queue.in_flight();
 }
 
+// Returns a delivery with QoS 0 if one of the session's own subscriptions matches the topic.
+std::optional<Delivery> match_filters(const Session& session, BytesView topic) {
+  std::optional<Delivery> delivery;
+  for (const FilterView row : session.filters) {
+    if (mqtt::is_shared(row.filter) || !mqtt::filter_matches(row.filter, topic)) continue;
+    if (!delivery) delivery.emplace();
+    if (row.subscription_id != 0) delivery->subscription_ids.push_back(row.subscription_id);
+  }
+  return delivery;
+}
+
 // Returns true if a QoS 0 message could overtake an older message of its topic.
 bool could_overtake(const Session& session, const MessageView& view, std::uint8_t options) {
   if (session.work->deferred.empty() && !session.queue.has_unsent_through(session.queue.reserved()))
@@ -176,6 +187,11 @@ void LaneQueues::deliver_qos0(LaneState& lane, const Carried& message, const Del
                               std::vector<Reference>* references) {
   const MessageView& view = message.message->view();
   Session* const session = lane.find_session(delivery.owner);
+  if ((delivery.options & copy_flag) != 0) {  // It could be withdrawn in a queue.
+    const auto matched = session != nullptr ? match_filters(*session, view.topic) : std::nullopt;
+    if (matched) deliver_now(*session, message, *matched);
+    return;
+  }
   if (references != nullptr && is_queued_at_qos0(context_.settings, session, delivery.options)) {
     enqueue_one(lane, delivery, view, *references);
     return;
