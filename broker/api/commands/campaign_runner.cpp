@@ -8,6 +8,7 @@
 #include "broker/api/commands/campaign_progress.hpp"
 #include "broker/net/http/no_throw.hpp"
 #include "broker/session/leader/record_set.hpp"
+#include "storage/base/behaviour_table.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -117,7 +118,8 @@ awaitable<Duration> CampaignRunner::advance(Campaign campaign) {
   auto counting = count(&campaign, pace);
   const bool is_counted = co_await std::move(counting);
   bool has_moved = false;
-  if (has_missed_start(campaign, control_.wall())) {
+  if (applies(control_.behaviour(), Difference::missed_start_aborts) &&
+      has_missed_start(campaign, control_.wall())) {
     campaign.stage = Stage::aborted;
     has_moved = true;
   } else if (campaign.ended_at == 0 && !is_stopped_) {
