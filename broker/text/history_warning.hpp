@@ -11,9 +11,12 @@ namespace naru::broker {
 
 struct HistoryWarning {
   BytesView column;  // In CSV.
-  BytesView text;    // Needs no escaping in JSON or XML.
+  BytesView text;    // Needs no escaping in JSON, XML or an HTTP header.
 };
 
+inline constexpr HistoryWarning thinned_warning{
+    "thinned",
+    "the result is thinned; for every point, raise points or choose a shorter range of time"};
 inline constexpr HistoryWarning expired_warning{
     "expired", "retention may have deleted records of this range of time"};
 inline constexpr HistoryWarning undated_warning{

@@ -51,6 +51,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     }
   }
   NARU_CHECK(is_json(history.finish(false, false)));
-  NARU_CHECK(is_json(find_track_format("geojson")->write("car", builder.finish(3))));
+  NARU_CHECK(is_json(find_track_format("geojson")->write("car", builder.finish(3), {})));
   return 0;
 }

@@ -4,6 +4,7 @@
 #include "broker/api/call/ask.hpp"
 #include "broker/api/history/history_routes.hpp"
 #include "broker/api/history/sample_search.hpp"
+#include "broker/fleet/alert/open_trip.hpp"
 #include "broker/fleet/alert/watch_rows.hpp"
 #include "broker/fleet/history/signal_history.hpp"
 #include "broker/fleet/history/track_formats.hpp"
@@ -11,6 +12,7 @@
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/json/json_object_writer.hpp"
 #include "broker/text/take_until.hpp"
+#include "storage/base/behaviour_table.hpp"
 #include "storage/base/options.hpp"
 
 namespace naru::broker {
@@ -41,7 +43,29 @@ Result<std::vector<Bytes>> parse_history_signals(BytesView list) {
   return names;
 }
 
-// A built-in stream whose records are listed as they are.
+Result<TrackLayout> parse_track_layout(const Query& query, Behaviour behaviour) {
+  const auto flag = [&](BytesView name) -> Result<bool> {
+    if (!text_parameter(query, name).empty()) return flag_parameter(query, name);
+    return applies(behaviour, Difference::annotated_tracks);
+  };
+  const Result<bool> segments = flag("segments"), flags = flag("flags");
+  if (!segments) return segments.error();
+  if (!flags) return flags.error();
+  return TrackLayout{*segments, *flags};
+}
+
+// A response between nodes has no Warning header, so a file's warnings travel as parameters of its
+// media type. move_track_warnings() takes them out again.
+HttpResponse track_response(BytesView device, const DeviceTrack& track, const TrackFormat& format,
+                            TrackLayout layout) {
+  HttpResponse response{200, format.write(device, track, layout), {}, Bytes{format.media_type}};
+  if (format.name == "geojson") return response;
+  for (const HistoryWarning& warning : track_warnings(track))
+    response.type.append(";warning=\"").append(warning.text).append("\"");
+  return response;
+}
+
+// A built-in stream whose records are listed.
 struct DeviceLog {
   BytesView list;
   Bytes AlertStreams::* stream;
@@ -53,8 +77,9 @@ constexpr DeviceLog device_trips{"trips", &AlertStreams::trips, "started_at", "e
 struct DeviceLogPage {
   // Returns false if the entry belongs to the next page.
   bool add(BytesView entry) {
-    std::array<JsonSpan, 2> found;
-    if (!scan_json(entry, time_fields, found)) return true;
+    std::array<JsonSpan, 3> found;
+    // A repeat serves those who follow the stream. A history has each event once.
+    if (!scan_json(entry, fields, found) || found[2].raw == "true") return true;
     const auto begin = parse_number(found[0].raw), end = parse_number(found[1].raw);
     if (!begin || !end || *begin > times.to || *end < times.from) return true;
     if (room == 0 || entries.size() > history_bytes_max) return false;
@@ -64,11 +89,12 @@ struct DeviceLogPage {
   }
 
   DeviceLogPage(const DeviceLog& log, QueryTimes range, std::uint64_t limit)
-      : time_fields{JsonPath{Bytes{log.begin_field}}, JsonPath{Bytes{log.end_field}}},
+      : fields{JsonPath{Bytes{log.begin_field}}, JsonPath{Bytes{log.end_field}},
+               JsonPath{Bytes{"repeat"}}},
         times(range),
         room(limit) {}
 
-  std::array<JsonPath, 2> time_fields;
+  std::array<JsonPath, 3> fields;
   QueryTimes times;
   std::uint64_t room;
   Bytes entries;
@@ -115,8 +141,10 @@ Answer list_device_log(Call call, const DeviceLog* log) {
   if (scan) {
     scan->next = after.value_or(0);
     scan->may_be_trimmed &= scan->next < scan->first;  // Or else an earlier page has warned.
-    DeviceRecordVisitor visit = [page](const auto&, const storage::MessageView& message) {
-      return page->add(message.payload);
+    DeviceRecordVisitor visit = [page, log, behaviour = call.control->behaviour()](
+                                    const auto&, const storage::MessageView& message) {
+      if (log != &device_trips) return page->add(message.payload);
+      return page->add(present_trip(message.payload, behaviour));
     };
     auto scanning = scan_device(call.control, std::move(*scan), std::move(visit),
                                 Patience{call.request, device_scan_seconds});
@@ -169,16 +197,20 @@ Answer get_device_history(Call call) {
   co_return HttpResponse{200, with_history_warnings(std::move(body), *search->warnings), {}};
 }
 
-// GET /v1/devices/DEVICE/track?from=&to=&points=&format=&stream=&exhaustive=
+// GET /v1/devices/DEVICE/track?from=&to=&points=&format=&segments=&flags=&stream=&exhaustive=
 Answer get_device_track(Call call) {
   auto search = parse_sample_search(call.request);
   if (!search) co_return refuse(search.error());
   const Bytes name = text_parameter(call.request.query, "format");
   const TrackFormat* const format = find_track_format(name.empty() ? "geojson" : BytesView{name});
   if (format == nullptr) co_return refuse(400, "format must be geojson, gpx or csv");
+  const Behaviour behaviour = call.control->behaviour();
+  const auto layout = parse_track_layout(call.request.query, behaviour);
+  if (!layout) co_return refuse(layout.error());
   // A file is kept, so it is thinned only if it must be.
   NumberRange range = history_points;
-  if (format->name != "geojson") range.fallback = history_points_max;
+  if (format->name != "geojson" && applies(behaviour, Difference::long_track_files))
+    range.fallback = history_points_max;
   const auto points = number_parameter(call.request.query, "points", range);
   if (!points) co_return refuse(points.error());
 
@@ -192,16 +224,28 @@ Answer get_device_track(Call call) {
   // The other formats could not say that a part is missing.
   if (!*is_complete && format->name != "geojson")
     co_return refuse(503, "the track takes too long to read; choose a shorter range of time");
-  std::function<Bytes(const storage::KvStore&)> finish = [=](const storage::KvStore&) {
+  std::function<HttpResponse(const storage::KvStore&)> finish = [=](const storage::KvStore&) {
     DeviceTrack track = builder->finish(static_cast<std::size_t>(*points));
     track.is_truncated = !*is_complete;
     track.warnings = *search->warnings;
-    return format->write(device, track);
+    return track_response(device, track, *format, *layout);
   };
-  auto writing = ask_store<Bytes>(call.control, std::move(finish));
-  Bytes body = co_await std::move(writing);
-  if (format->name == "geojson") body = with_history_warnings(std::move(body), *search->warnings);
-  co_return HttpResponse{200, std::move(body), {}, Bytes{format->media_type}};
+  auto writing = ask_store<HttpResponse>(call.control, std::move(finish));
+  HttpResponse response = co_await std::move(writing);
+  if (format->name == "geojson")
+    response.body = with_history_warnings(std::move(response.body), *search->warnings);
+  co_return response;
+}
+
+Answer move_track_warnings(Call /*call*/, HttpResponse response) {
+  BytesView rest = response.type;  // TYPE;warning="TEXT";warning="TEXT"
+  Bytes type{take_until(rest, ';')};
+  for (take_until(rest, '"'); !rest.empty(); take_until(rest, '"')) {
+    response.warning.append(response.warning.empty() ? "" : ", ").append("299 naru \"");
+    response.warning.append(take_until(rest, '"')).append("\"");
+  }
+  response.type = std::move(type);
+  co_return response;
 }
 // NOLINTEND(performance-unnecessary-value-param)
 

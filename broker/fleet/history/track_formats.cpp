@@ -20,7 +20,7 @@ Bytes decimal_degrees(double degrees) {
   return text;
 }
 
-Bytes track_geojson(BytesView device, const DeviceTrack& track) {
+Bytes track_geojson(BytesView device, const DeviceTrack& track, TrackLayout /*layout*/) {
   Bytes coordinates, times;
   const auto add = [&](const TrackPoint& point) {
     coordinates.append(times.empty() ? "[" : ",[").append(decimal_degrees(point.lon)).append(",");
@@ -48,7 +48,7 @@ void append_xml_text(Bytes& out, BytesView text) {
   }
 }
 
-Bytes track_gpx(BytesView device, const DeviceTrack& track) {
+Bytes track_gpx(BytesView device, const DeviceTrack& track, TrackLayout layout) {
   Bytes out = R"(<?xml version="1.0" encoding="UTF-8"?>
 <gpx version="1.1" creator="Naru" xmlns="http://www.topografix.com/GPX/1/1">
 <trk><name>)";
@@ -63,7 +63,8 @@ Bytes track_gpx(BytesView device, const DeviceTrack& track) {
   constexpr WallMillis pause_max = 15 * 60'000;  // Between the points of one segment.
   WallMillis previous = 0;
   for (const TrackPoint& point : track.points) {
-    if (!track.is_thinned && previous != 0 && point.at > previous + pause_max)
+    if (layout.has_segments && !track.is_thinned && previous != 0 &&
+        point.at > previous + pause_max)
       out += "</trkseg><trkseg>\n";
     previous = point.at;
     out.append("<trkpt lat=\"").append(decimal_degrees(point.lat)).append("\" lon=\"");
@@ -74,14 +75,14 @@ Bytes track_gpx(BytesView device, const DeviceTrack& track) {
   return out + "</trkseg></trk>\n</gpx>\n";
 }
 
-Bytes track_csv(BytesView /*device*/, const DeviceTrack& track) {
+Bytes track_csv(BytesView /*device*/, const DeviceTrack& track, TrackLayout layout) {
   Bytes out = "time,lat,lon", flags;
-  const auto add_flag = [&](BytesView column) {
-    out.append(",").append(column);
-    flags += ",true";
-  };
-  if (track.is_thinned) add_flag("thinned");
-  for (const HistoryWarning& warning : track.warnings.list()) add_flag(warning.column);
+  if (layout.has_flags) {
+    for (const HistoryWarning& warning : track_warnings(track)) {
+      out.append(",").append(warning.column);
+      flags += ",true";
+    }
+  }
   out += '\n';
   for (const TrackPoint& point : track.points) {
     append_iso_time(out, static_cast<std::int64_t>(point.at), 0);
@@ -97,6 +98,12 @@ constexpr std::array track_formats{TrackFormat{"geojson", "application/geo+json"
                                    TrackFormat{"csv", "text/csv", track_csv}};
 
 }  // namespace
+
+std::vector<HistoryWarning> track_warnings(const DeviceTrack& track) {
+  std::vector<HistoryWarning> warnings = track.warnings.list();
+  if (track.is_thinned) warnings.insert(warnings.begin(), thinned_warning);
+  return warnings;
+}
 
 const TrackFormat* find_track_format(BytesView name) {
   for (const TrackFormat& format : track_formats) {

@@ -132,6 +132,46 @@ def test_the_track_in_each_format(broker, join):
         "2026-01-01T09:00:02.000Z,51.5,-0.00001"]
 
 
+def drive_with_a_pause(client, car, count):
+    """The last of `count` fixes follows a pause of an hour."""
+    upload(client, car, [{"t": T0 + n * 1000 + (n == count - 1) * 3_600_000, "y": 37 + n / 1e4,
+                          "x": 127} for n in range(count)])
+
+
+@pytest.mark.parametrize("behaviour, is_annotated, points",
+                         [("0.3", False, 1000), ("0.4", True, 1001), ("0.5", False, 1001)])
+def test_the_shape_of_a_track_file(behaviour, is_annotated, points, start_broker, join):
+    broker = start_broker(with_api(f"behaviour {behaviour}"), BROKER_SECTIONS)
+    drive_with_a_pause(join(broker), "car", 1001)
+    api, path = client_of(broker, "viewer"), "/v1/devices/car/track?format="
+    assert len(api.get(path + "csv").body.splitlines()) == 1 + points
+    for given, is_on in ("", is_annotated), ("true", True), ("false", False):
+        gpx = api.get(path + "gpx&points=2000" + (given and f"&segments={given}"))
+        segments = ElementTree.fromstring(gpx.body).findall(".//{*}trkseg")
+        assert [len(each) for each in segments] == ([1000, 1] if is_on else [1001])
+        assert "Warning" not in gpx.headers
+        csv = api.get(path + "csv&points=5" + (given and f"&flags={given}"))
+        assert {line.count(b",") for line in csv.body.splitlines()} == {3 if is_on else 2}
+        assert csv.headers["Warning"].startswith('299 naru "the result is thinned;')
+        assert csv.headers["Content-Type"] == "text/csv"
+    assert "true or false" in api.get(path + "gpx&segments=yes").error(400)
+    assert printed(broker, "devices", "track", "car", "--format", "gpx", "--points", 2000,
+                   "--segments").count("<trkseg>") == 2
+
+
+def test_each_node_says_what_a_track_file_lacks(start_cluster, join):
+    nodes = start_cluster("", BROKER_SECTIONS)
+    client = join(nodes[0])
+    client.publish("vehicles/car/telemetry", '{"lat":37.0004,"lon":127}', 1,
+                   properties=[("user_property", ("naru-undated", "1"))])
+    drive_with_a_pause(client, "car", 5)
+    for node in nodes:
+        for name in "csv", "gpx", "geojson":
+            done = run_naru(node, "devices", "track", "car", "--format", name, "--points", 2)
+            assert done.returncode == 0 and "lon,thinned" not in done.stdout, done
+            assert done.stderr.count("is thinned") == done.stderr.count("may be older") == 1, done
+
+
 def drive(client, car):
     upload(client, car, [{"t": T0 + n * 1000, "speed": speed, "y": 37 + n / 1e4, "x": 127}
                          for n, speed in enumerate([0, 50, 120, 0, 0, 130, 0])])
@@ -270,13 +310,14 @@ def test_an_answer_says_that_its_range_was_cut(start_broker, join):
     assert all(warned("driven")) and not any(warned(neighbour))
     assert not any(warned("driven", f"from={int(time.time() * 1000)}"))
     for name, mark in ("csv", "lon,expired\n"), ("gpx", "<desc>retention"), ("geojson", "warn"):
-        done = run_naru(broker, "devices", "track", "driven", "--format", name)
+        done = run_naru(broker, "devices", "track", "driven", "--format", name, "--flags")
         assert mark in done.stdout and "retention" in done.stderr
-        assert mark not in printed(broker, "devices", "track", neighbour, "--format", name)
+        assert mark not in printed(broker, "devices", "track", neighbour, "--format", name,
+                                   "--flags")
 
 
 def test_an_export_says_that_it_has_undated_reports(broker, join):
     join(broker).publish("vehicles/boot/telemetry", '{"lat":37,"lon":127}', 1,
                          properties=[("user_property", ("naru-undated", "1"))])
     for name, mark in ("csv", "lon,undated\n"), ("gpx", "<desc>some reports may be older"):
-        assert mark in printed(broker, "devices", "track", "boot", "--format", name)
+        assert mark in printed(broker, "devices", "track", "boot", "--format", name, "--flags")

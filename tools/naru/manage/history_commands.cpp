@@ -3,7 +3,6 @@
 // `naru devices history`, `track`, `events` and `trips`.
 #include <CLI/CLI.hpp>
 
-#include "broker/text/history_warning.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/options.hpp"
 #include "tools/naru/cli/api_command.hpp"
@@ -13,6 +12,7 @@
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/range_end.hpp"
 #include "tools/naru/cli/time_argument.hpp"
+#include "tools/naru/manage/alert_commands.hpp"
 
 namespace naru::tools {
 namespace {
@@ -25,7 +25,7 @@ struct HistoryOptions {
   std::string device, from, to, signals, stream;
   std::string order = "asc", format = "geojson";
   std::optional<std::uint64_t> points;
-  bool is_exhaustive = false;
+  bool is_exhaustive = false, has_segments = false, has_flags = false;
 };
 
 // The path ends with '?' or '&'.
@@ -94,17 +94,15 @@ Outcome print_device_track(ControlClient& broker, bool json, const HistoryOption
   auto path = history_path(options, "track");
   if (!path) return path.error();
   *path += "format=" + options.format;
+  if (options.has_segments) *path += "&segments=true";
+  if (options.has_flags) *path += "&flags=true";
   const auto text = broker.text({.path = *path, .limit = history_time});
   if (!text) return text.error();
   print(text->ends_with('\n') ? *text : *text + '\n');
-  if (text->starts_with("time,lat,lon,thinned") || text->find("</name><desc>thinned") != text->npos)
-    print_error(thinned_notice);
-  for (const broker::HistoryWarning& warning :
-       {broker::expired_warning, broker::undated_warning, broker::quotes_warning}) {
-    if (text->find(options.format == "csv" ? warning.column : warning.text) != text->npos)
-      print_error(std::string{warning.text});
-  }
-  return outcome_of_history(find_member(read_json(*text).value_or(Json::object()), "properties"));
+  // The warnings of GPX and CSV come in a header, which ControlClient prints.
+  const Json feature = read_json(*text).value_or(Json::object());
+  print_warnings(feature);
+  return outcome_of_history(find_member(feature, "properties"));
 }
 
 Outcome print_device_log(ControlClient& broker, bool json, const HistoryOptions& options,
@@ -130,7 +128,7 @@ Outcome print_device_trips(ControlClient& broker, bool json, const HistoryOption
                           {{"STARTED", "started_at"},
                            {"ENDED", "ended_at"},
                            {"TRIP", "trip"},
-                           {"METRES", "distance_m"},
+                           {"METRES", "distance_m", distance_cell},
                            {"TOP SPEED", "top_speed"},
                            {"REASON", "reason"},
                            {"LATE", "late"},
@@ -170,10 +168,14 @@ void add_history_commands(CLI::App& app, Invocation& invocation) {
                                with_options(print_device_track, options)});
   track->add_option("--format", options->format, "Print this format (default: geojson)")
       ->check(CLI::IsMember({"geojson", "gpx", "csv"}));
+  track->add_flag("--segments", options->has_segments,
+                  "In GPX, begin a segment after each pause of more than 15 minutes");
+  track->add_flag("--flags", options->has_flags,
+                  "In CSV, add a column for each warning, such as thinned");
   for (CLI::App* const command : {history, track}) {
-    command->add_option(
-        "--points", options->points,
-        "Thin to this many points, from 2 to 10000 (default: 1000; for GPX and CSV 10000)");
+    command->add_option("--points", options->points,
+                        "Thin to this many points, from 2 to 10000 (default: 1000; for GPX and CSV "
+                        "10000 from behaviour 0.4 on)");
     command->add_option("--stream", options->stream, "Read only this stream")->check(refuse_empty);
     command->add_flag("--exhaustive", options->is_exhaustive,
                       "Search all later records for late uploads");

@@ -27,6 +27,8 @@ function Downloads({ id, range }: { id: string; range: Range }) {
       ...timesOf(range),
       format,
       points: DOWNLOAD_POINTS,
+      segments: true,
+      flags: true,
     });
     const text = await getText(url, type);
     // The broker itself refuses an incomplete track in the other formats.
