@@ -278,7 +278,7 @@ class ProtobufWalk {
   // The message may be of another type, so its absent fields are not known to be zero.
   bool write_unknown_object(const ProtoType& type) {
     out_ += '{';
-    if (target_ == ProtoTarget::state) {
+    if (target_ != ProtoTarget::record) {
       for (const ProtoField* field : type.expected) out_.append(field->member).append("null,");
     }
     return end_list('}');
@@ -312,7 +312,7 @@ class ProtobufWalk {
       const WireSpan own = take_values(values, field);
       if (own.empty() && field.descriptor->is_required())
         return fail("required field " + field.descriptor->full_name() + " is missing");
-      if (target_ == ProtoTarget::state) clear_other_members(*field.descriptor, depth);
+      if (target_ == ProtoTarget::exclusive_state) clear_other_members(*field.descriptor, depth);
       out_ += field.member;
       if (!write_field(field, own, depth) || !end_element()) return false;
     }

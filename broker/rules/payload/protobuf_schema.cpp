@@ -9,6 +9,7 @@
 #include "broker/rules/payload/protobuf_json.hpp"
 #include "broker/rules/payload/state_schema.hpp"
 #include "broker/text/repair_utf8.hpp"
+#include "storage/base/behaviour_table.hpp"
 
 namespace naru::broker {
 
@@ -147,17 +148,18 @@ class LoadedSchema final : public ProtobufSchema {
 
 class StateProtobufSchema final : public ProtobufSchema {
  public:
-  explicit StateProtobufSchema(std::shared_ptr<const LoadedSchema> loaded)
-      : loaded_(std::move(loaded)) {}
+  StateProtobufSchema(std::shared_ptr<const LoadedSchema> loaded, ProtoTarget target)
+      : loaded_(std::move(loaded)), target_(target) {}
 
   Result<Decoded> decode(BytesView payload, std::size_t json_bytes_max) const override {
-    return loaded_->decode_for(ProtoTarget::state, payload, json_bytes_max);
+    return loaded_->decode_for(target_, payload, json_bytes_max);
   }
 
   const LoadedSchema* loaded() const { return loaded_.get(); }
 
  private:
   std::shared_ptr<const LoadedSchema> loaded_;
+  ProtoTarget target_;
 };
 
 const LoadedSchema* loaded_schema_of(const ProtobufSchema* schema) {
@@ -165,13 +167,35 @@ const LoadedSchema* loaded_schema_of(const ProtobufSchema* schema) {
   return state != nullptr ? state->loaded() : dynamic_cast<const LoadedSchema*>(schema);
 }
 
+// Returns the types whose fields merge in a state, the payload's own type first.
+Descriptors types_outside_arrays(const ProtobufSchema* schema) {
+  const LoadedSchema* const loaded = loaded_schema_of(schema);
+  if (loaded == nullptr) return {};
+  Descriptors types;
+  std::set<const Descriptor*> seen{&loaded->root()};
+  for (Descriptors pending{&loaded->root()}; !pending.empty();) {
+    const Descriptor& type = *pending.back();
+    pending.pop_back();
+    if (BytesView{type.full_name()}.starts_with("google.protobuf.")) continue;
+    types.push_back(&type);
+    for (int i = 0; i < type.field_count(); ++i) {
+      const auto& field = *type.field(i);
+      const Descriptor* const inner = field.is_repeated() ? nullptr : field.message_type();
+      if (inner != nullptr && seen.insert(inner).second) pending.push_back(inner);
+    }
+  }
+  return types;
+}
+
 }  // namespace
 
 std::shared_ptr<const ProtobufSchema> schema_for_state(
-    const std::shared_ptr<const ProtobufSchema>& schema) {
+    const std::shared_ptr<const ProtobufSchema>& schema, Behaviour behaviour) {
   auto loaded = std::dynamic_pointer_cast<const LoadedSchema>(schema);
   if (!loaded) return schema;
-  return std::make_shared<StateProtobufSchema>(std::move(loaded));
+  const bool clears = applies(behaviour, Difference::oneof_clears_members);
+  return std::make_shared<StateProtobufSchema>(
+      std::move(loaded), clears ? ProtoTarget::exclusive_state : ProtoTarget::state);
 }
 
 std::vector<Bytes> merging_oneof_members(const ProtobufSchema* schema) {
@@ -189,20 +213,28 @@ std::vector<Bytes> merging_oneof_members(const ProtobufSchema* schema) {
   return names;
 }
 
-std::vector<Bytes> merging_maps(const ProtobufSchema* schema) {
-  const LoadedSchema* const loaded = loaded_schema_of(schema);
-  if (loaded == nullptr) return {};
+std::vector<Bytes> clearable_oneof_members(const ProtobufSchema* schema) {
+  const Descriptors types = types_outside_arrays(schema);
   std::vector<Bytes> names;
-  std::set<const Descriptor*> seen{&loaded->root()};
-  for (std::vector<const Descriptor*> pending{&loaded->root()}; !pending.empty();) {
-    const Descriptor& type = *pending.back();
-    pending.pop_back();
-    if (BytesView{type.full_name()}.starts_with("google.protobuf.")) continue;
-    for (int i = 0; i < type.field_count(); ++i) {
-      const auto& field = *type.field(i);
-      if (field.is_map()) names.emplace_back(field.name());
-      const Descriptor* const inner = field.is_repeated() ? nullptr : field.message_type();
-      if (inner != nullptr && seen.insert(inner).second) pending.push_back(inner);
+  for (const Descriptor* type : types) {
+    for (int i = 0; i < type->real_oneof_decl_count(); ++i) {
+      const google::protobuf::OneofDescriptor& oneof = *type->oneof_decl(i);
+      bool is_clearable = type != types.front();
+      for (int member = 0; member < oneof.field_count(); ++member)
+        is_clearable = is_clearable || oneof.field(member)->message_type() == nullptr;
+      if (!is_clearable || oneof.field_count() == 1) continue;
+      for (int member = 0; member < oneof.field_count(); ++member)
+        names.emplace_back(oneof.field(member)->name());
+    }
+  }
+  return names;
+}
+
+std::vector<Bytes> merging_maps(const ProtobufSchema* schema) {
+  std::vector<Bytes> names;
+  for (const Descriptor* type : types_outside_arrays(schema)) {
+    for (int i = 0; i < type->field_count(); ++i) {
+      if (type->field(i)->is_map()) names.emplace_back(type->field(i)->name());
     }
   }
   return names;
