@@ -1,4 +1,7 @@
-"""A naru command that gives up records asks on a terminal, and tells a script what went."""
+"""A naru command that gives up records asks on a terminal, and tells a script what went.
+
+Behaviour 0.4 asks every caller on a terminal. typed_command_test.py has the other behaviours.
+"""
 import contextlib
 import os
 import pty
@@ -52,7 +55,7 @@ def closed_target():
 @pytest.fixture
 def site(start_broker, join, closed_target):
     """Has two records in each of two streams, a queue, a retained message and a state."""
-    broker = start_broker(f"api_sink_host {closed_target}")
+    broker = start_broker(f"behaviour 0.4\napi_sink_host {closed_target}")
     sleeper = join(broker, V5, "sleeper", **keep(V5))
     sleeper.subscribe("log/#", 1)
     sleeper.disconnect()
@@ -149,18 +152,19 @@ def test_only_a_loss_or_a_slip_is_asked_about(site):
         0, "1 device: 'car1'\r\n")
 
 
-def test_a_start_in_the_past_is_questioned(own_broker):
-    change(own_broker, "PATCH", "devices/car/state", {"reported": {"speed": 50}})
+def test_a_start_in_the_past_is_questioned(start_broker):
+    broker = start_broker("behaviour 0.4")
+    change(broker, "PATCH", "devices/car/state", {"reported": {"speed": 50}})
     words = "cmd", "send", "car*", "reboot", "--match", "--start=-10m"
-    status, screen = on_terminal(own_broker, "n\n", *words)
+    status, screen = on_terminal(broker, "n\n", *words)
     assert status == 1 and "in the past" in screen, screen
-    assert own_broker.get("/v1/campaigns")["campaigns"] == []
+    assert broker.get("/v1/campaigns")["campaigns"] == []
 
 
 def test_a_replacement_names_the_options_that_it_drops(start_broker, tmp_path):
     (tmp_path / "acl").write_text("")
     (tmp_path / "zone").write_text('{"type":"Polygon","coordinates":[[[1,1],[2,1],[2,2],[1,1]]]}')
-    broker = start_broker(f"acl_file {tmp_path}/acl")
+    broker = start_broker(f"behaviour 0.4\nacl_file {tmp_path}/acl")
     for line, option, value in [("acl set a --access read --topic a/#", "--user", "ann"),
                                 ("alert set a --when speed>9", "--match", "van-*"),
                                 ("trip set b --begin speed>9", "--for", "5m"),

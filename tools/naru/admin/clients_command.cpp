@@ -110,13 +110,13 @@ Outcome run_kick(ControlClient& broker, bool json, const ClientsOptions& options
 }
 
 Outcome run_forget(ControlClient& broker, bool json, const ClientsOptions& options) {
-  if (options.confirmation.is_needed()) {
+  if (options.confirmation.is_needed(broker)) {
     const auto client = broker.get(client_path(options.client_id));
     if (!client) return with_remedy(client.error(), who_is_there);
-    const auto meant =
-        options.confirmation.require("the session of " + in_quotes(options.client_id) +
-                                     " would end, with its subscriptions and " +
-                                     count_text(find_member(*client, "queued"), "queued message"));
+    const auto meant = options.confirmation.require(
+        broker, "the session of " + in_quotes(options.client_id) +
+                    " would end, with its subscriptions and " +
+                    count_text(find_member(*client, "queued"), "queued message"));
     if (!meant) return meant.error();
   }
   const auto answer =

@@ -61,11 +61,11 @@ std::string loss_text(const Json& lost) {
 
 Outcome run_restart_lanes(ControlClient& broker, bool json, const RestartOptions& options) {
   const auto& [is_forced, confirmation] = options;
-  if (is_forced && confirmation.is_needed()) {
+  if (is_forced && confirmation.is_needed(broker)) {
     const auto listed = broker.get("/v1/lanes/lost");
     if (!listed) return listed.error();
-    const auto meant =
-        confirmation.require(loss_text(*listed) + "lost lanes would restart without their data");
+    const auto meant = confirmation.require(
+        broker, loss_text(*listed) + "lost lanes would restart without their data");
     if (!meant) return meant.error();
   }
   const auto lost =

@@ -37,13 +37,13 @@ void print_held(const Json& held) {
 Outcome run_held(ControlClient& broker, bool json, const HeldOptions& options) {
   const std::string path = "/v1/held-commands";
   const bool decides = options.releases || options.cancels;
-  if (decides && options.confirmation.is_needed()) {
+  if (decides && options.confirmation.is_needed(broker)) {
     const auto listed = broker.get(path);
     if (!listed) return listed.error();
     if (options.releases) print_warnings(*listed);
     const auto meant = options.confirmation.require(
-        count_text(find_member(*listed, "count"), "held command") +
-        (options.cancels ? " would be cancelled" : " would be released"));
+        broker, count_text(find_member(*listed, "count"), "held command") +
+                    (options.cancels ? " would be cancelled" : " would be released"));
     if (!meant) return meant.error();
   }
   const std::string decision =

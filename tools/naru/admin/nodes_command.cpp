@@ -21,10 +21,10 @@ struct NodesOptions {
 
 Outcome run_forget(ControlClient& broker, const NodesOptions& options) {
   const std::string& number = options.forgotten;
-  const auto meant =
-      options.confirmation.require("node " + number +
-                                   " would be removed permanently; sessions, messages and "
-                                   "records that no other node has would be lost");
+  const auto meant = options.confirmation.require(
+      broker, "node " + number +
+                  " would be removed permanently; sessions, messages and "
+                  "records that no other node has would be lost");
   if (!meant) return meant.error();
   const auto told = broker.call(
       {.method = "DELETE",

@@ -47,14 +47,14 @@ Outcome run_list(ControlClient& broker, bool json, const RetainedOptions& option
 Outcome run_clear(ControlClient& broker, bool json, const RetainedOptions& options) {
   warn_of_asterisk(options.filter);
   const std::string path = "/v1/retained?filter=" + percent_encode(options.filter) + "&";
-  const bool lists_first = options.confirmation.is_needed();
+  const bool lists_first = options.confirmation.is_needed(broker);
   if (lists_first) {
     const auto list = collect_pages(broker, {.path = path, .name = "retained"});
     if (!list) return list.error();
     print_retained(*list, json);
     if (list->empty()) return ExitCode::done;
-    const auto meant =
-        options.confirmation.require("these " + std::to_string(list->size()) + " would be cleared");
+    const auto meant = options.confirmation.require(
+        broker, "these " + std::to_string(list->size()) + " would be cleared");
     if (!meant) return meant.error();
   }
   const auto cleared =

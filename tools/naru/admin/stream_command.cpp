@@ -72,7 +72,8 @@ Result<void> forget_consumer(ControlClient& broker, const std::string& stream,
     if (member_cell(each, "name") == name) lag = find_member(each, "lag");
   }
   const std::string position = "its position, with " + count_text(lag, "record") + " unread";
-  if (auto meant = confirmation.require("consumer '" + name + "' would lose " + position); !meant)
+  if (auto meant = confirmation.require(broker, "consumer '" + name + "' would lose " + position);
+      !meant)
     return meant;
   const auto told = broker.call({.method = "DELETE", .path = path + "/" + percent_encode(name)});
   if (!told) return with_remedy(told.error(), "`naru stream consumers NAME` lists them");
@@ -96,7 +97,7 @@ Outcome run_consumers(ControlClient& broker, bool json, const StreamOptions& opt
 
 Result<void> confirm_clear(ControlClient& broker, const std::string& name,
                            const Confirmation& confirmation) {
-  if (!confirmation.is_needed()) return {};
+  if (!confirmation.is_needed(broker)) return {};
   const auto answer = broker.get("/v1/streams");
   if (!answer) return answer.error();
   for (const Json& stream : find_member(*answer, "streams")) {
@@ -104,8 +105,8 @@ Result<void> confirm_clear(ControlClient& broker, const std::string& name,
     const std::string amount = answer->contains("missing")
                                    ? "an unknown number of"
                                    : "all " + member_cell(stream, "records");
-    return confirmation.require(amount + " records of '" + name +
-                                "' would be lost, also for sinks and consumers");
+    return confirmation.require(
+        broker, amount + " records of '" + name + "' would be lost, also for sinks and consumers");
   }
   return with_remedy(Error{Errc::not_found, "there is no stream '" + name + "'"}, which_streams);
 }

@@ -1,16 +1,55 @@
 // tools/naru/cli/confirmation.cpp
 #include "tools/naru/cli/confirmation.hpp"
 
+#include <fstream>
 #include <iostream>
 
 #include <unistd.h>
 #include <CLI/CLI.hpp>
 
+#include "storage/base/behaviour_table.hpp"
+#include "tools/naru/cli/control_client.hpp"
 #include "tools/naru/cli/output.hpp"
 
 namespace naru::tools {
+namespace {
 
-bool is_interactive() { return isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1; }
+// Returns the outermost of the programs that only run this process as another user, or else this
+// process. Those programs may give their command a process group, whoever has started them.
+pid_t command_process() {
+  pid_t command = getpid();
+  for (pid_t parent = getppid();;) {
+    std::ifstream stat{"/proc/" + std::to_string(parent) + "/stat"};  // PID (NAME) STATE PARENT
+    std::string pid, name, state;
+    stat >> pid >> name >> state;
+    if (name != "(sudo)" && name != "(su)" && name != "(runuser)") return command;
+    command = parent;
+    if (!(stat >> parent)) return command;
+  }
+}
+
+// An interactive shell makes each command the leader of a process group. A script does not.
+bool is_typed() {
+  const pid_t command = command_process();
+  return getpgid(command) == command;
+}
+
+Behaviour read_behaviour(ControlClient& broker) {
+  const auto status = broker.get("/v1/status");
+  if (!status) return newest_behaviour;
+  const Json version = find_member(*status, "format_version");
+  if (!status->contains("behaviour") && version.is_number())
+    return implied_behaviour(version.get<FormatVersion>());
+  return parse_behaviour(member_cell(*status, "behaviour")).value_or(newest_behaviour);
+}
+
+}  // namespace
+
+bool may_ask(ControlClient& broker) {
+  if (isatty(STDIN_FILENO) != 1 || isatty(STDERR_FILENO) != 1) return false;
+  return applies(read_behaviour(broker),
+                 is_typed() ? Difference::typed_command_asks : Difference::script_asks);
+}
 
 bool ask_yes_or_no(const std::string& question) {
   std::cerr << printable(question) << " [y/N] " << std::flush;
@@ -22,18 +61,22 @@ bool ask_yes_or_no(const std::string& question) {
 void Confirmation::add_flag(CLI::App& command) {
   command.add_flag("--yes", has_yes_,
                    in_script_ == InScript::needs_yes
-                       ? "Confirm; without it, a terminal asks and a script changes nothing"
-                       : "Confirm; without it, a terminal asks first");
+                       ? "Confirm; without it, a typed command asks and a script changes nothing"
+                       : "Confirm; without it, a typed command asks first");
 }
 
-bool Confirmation::is_needed() const {
-  return !has_yes_ && (in_script_ == InScript::needs_yes || is_interactive());
+bool Confirmation::asks(ControlClient& broker) const {
+  if (!asks_) asks_ = may_ask(broker);
+  return *asks_;
 }
 
-Result<void> Confirmation::require(const std::string& consequence) const {
-  if (!is_needed()) return {};
-  if (!is_interactive())
-    return Error{Errc::refused, consequence + "; nothing was done without --yes"};
+bool Confirmation::is_needed(ControlClient& broker) const {
+  return !has_yes_ && (in_script_ == InScript::needs_yes || asks(broker));
+}
+
+Result<void> Confirmation::require(ControlClient& broker, const std::string& consequence) const {
+  if (!is_needed(broker)) return {};
+  if (!asks(broker)) return Error{Errc::refused, consequence + "; nothing was done without --yes"};
   print_error(consequence);
   if (!ask_yes_or_no("Continue?")) return Error{Errc::refused, "nothing was done"};
   return {};

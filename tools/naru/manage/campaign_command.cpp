@@ -131,15 +131,17 @@ std::string preview_text(const Json& dry_run) {
 
 // Returns the dry run, or the campaign that was started. Reports slips before it starts one.
 Result<Json> review_and_post(ControlClient& broker, const CampaignOptions& options, Json body) {
-  const bool reviews = options.is_dry_run || options.is_list || options.confirmation.is_needed();
+  const bool reviews =
+      options.is_dry_run || options.is_list || options.confirmation.is_needed(broker);
   auto answer = post_campaign(broker, body, reviews);
   if (!answer) return answer;
   warn_of_unknown_devices(*answer);
   print_warnings(*answer);
   if (!reviews || options.is_dry_run) return answer;
   if (answer->contains("warnings") && answer->at("devices") != Json(0)) {
-    const auto meant = options.confirmation.require(in_quotes(member_cell(body, "command.name")) +
-                                                    " would go to " + preview_text(*answer));
+    const auto meant =
+        options.confirmation.require(broker, in_quotes(member_cell(body, "command.name")) +
+                                                 " would go to " + preview_text(*answer));
     if (!meant) return meant.error();
   }
   if (answer->contains("selection")) body["selection"] = answer->at("selection");

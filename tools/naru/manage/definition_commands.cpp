@@ -69,7 +69,7 @@ Outcome send_definition(ControlClient& broker, bool json, const DefinitionOption
                                              ? options.find_loss(broker, options.name, body)
                                              : find_dropped_options(broker, options, body);
   if (loss) {
-    if (const auto meant = options.confirmation.require(loss->expected); !meant)
+    if (const auto meant = options.confirmation.require(broker, loss->expected); !meant)
       return meant.error();
   }
   const auto answer = broker.call({.method = body.is_null() ? "DELETE" : "PUT",
@@ -327,7 +327,9 @@ void add_trip_command(CLI::App& app, Invocation& invocation) {
                 {{"begin", "Condition on the device's state that begins a trip", true},
                  {"end", "Condition that ends it (default: the negation of --begin)"},
                  {"for", "How long --end must hold, such as 5m"},
-                 {"silent", "End it after this long without reports or a fix (default: 15m)"},
+                 {"silent",
+                  "End it after this long without reports or a fix (default: 15m if a condition "
+                  "reads the speed)"},
                  {"odometer", "Expression for the odometer, in metres"},
                  {"tags", "Keys of the tags that each trip carries, such as rental"},
                  {"speed", "Expression for the top speed (default: speed)"},

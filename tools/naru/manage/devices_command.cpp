@@ -109,7 +109,8 @@ Outcome run_state(ControlClient& broker, bool json, const DevicesOptions& option
   }
   const std::string whole = "the " + deleted + " state of " + in_quotes(options.device);
   if (!deleted.empty()) {
-    if (const auto meant = options.confirmation.require(whole + " would be deleted"); !meant)
+    if (const auto meant = options.confirmation.require(broker, whole + " would be deleted");
+        !meant)
       return meant.error();
   }
   auto state = broker.call(request);

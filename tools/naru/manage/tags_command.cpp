@@ -40,7 +40,8 @@ Outcome run_tags(ControlClient& broker, bool json, const TagsOptions& options) {
     request.body = json_text(Json{{"tags", *tags}});
   }
   if (!dropped.empty()) {
-    const auto meant = options.confirmation.require("these tags would be removed:" + dropped);
+    const auto meant =
+        options.confirmation.require(broker, "these tags would be removed:" + dropped);
     if (!meant) return meant.error();
   }
   const auto answer = broker.call(request);

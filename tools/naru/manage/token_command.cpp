@@ -78,14 +78,14 @@ Outcome list_tokens(ControlClient& broker, bool json) {
 }
 
 // Returns true if the commands and campaigns that a revoked token has left are to be cancelled.
-bool offer_cancellation(const Json& revoked, const SenderOptions& sender, bool may_ask) {
+bool offer_cancellation(const Json& revoked, const SenderOptions& sender, bool asks) {
   const std::string left =
       find_member(revoked, "open_commands").is_null()
           ? "the token's open commands could not be counted, and any stay in force"
           : "still in force from this token: open commands: " +
                 member_cell(revoked, "open_commands") +
                 ", campaigns: " + member_cell(revoked, "open_campaigns");
-  if (may_ask && ask_yes_or_no(left + ". Cancel them?")) return true;
+  if (asks && ask_yes_or_no(left + ". Cancel them?")) return true;
   print_error(left + "; cancel them with `naru cmd cancel --sender " + sender.sender +
               " --token-id " + sender.token_id + "`");
   return false;
@@ -100,8 +100,7 @@ Outcome revoke_token(ControlClient& broker, bool json, const TokenOptions& optio
   warn_of_unreached_nodes(*answer);
   const SenderOptions sender{"token:" + options.name, member_cell(*answer, "id")};
   if (answer->contains("open_commands") &&
-      (options.cancels_commands ||
-       offer_cancellation(*answer, sender, !json && is_interactive()))) {
+      (options.cancels_commands || offer_cancellation(*answer, sender, !json && may_ask(broker)))) {
     const auto cancelled = cancel_by_sender(broker, sender);
     if (!cancelled) {
       offer_cancellation(*answer, sender, false);

@@ -1,0 +1,106 @@
+"""Which callers on a terminal naru asks: a person at an interactive shell, or also a script."""
+import os
+import pty
+import re
+import select
+import shlex
+import subprocess
+
+import pytest
+
+from http_api import create_token, with_api
+from narud_server import naru_binary
+
+QUESTION = "Continue? [y/N]"
+needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="mounts a file and runs sudo")
+
+
+def on_terminal(command, directory, typed=""):
+    """Runs a session on a new terminal, and answers each question with no. Returns the screen."""
+    ours, theirs = pty.openpty()
+    screen, answers = "", 0
+    with subprocess.Popen(["setsid", "--ctty", "--wait", *command], cwd=directory, stdin=theirs,
+                          stdout=theirs, stderr=theirs):
+        os.close(theirs)
+        with open(ours, "r+b", 0) as terminal:
+            terminal.write(typed.encode())
+            while not re.search(r"status=\d", screen):
+                assert select.select([terminal], [], [], 60)[0], screen
+                screen += terminal.read(65536).decode()
+                if screen.count(QUESTION) > answers:
+                    answers += 1
+                    terminal.write(b"n\n")
+    return screen
+
+
+def type_line(line, directory, prefix=()):
+    return on_terminal([*prefix, "bash", "--norc", "--noprofile", "+o", "history", "-i"],
+                       directory, f"{line}; echo status=$?; exit\n")
+
+
+def write_script(path, line):
+    path.write_text(f"#!/bin/sh\n{line}\necho status=$?\n")
+    path.chmod(0o755)
+
+
+def naru_line(broker, words):
+    return f"{shlex.join([naru_binary(), '--socket', broker.api_socket])} {words}"
+
+
+def is_asked(broker, run, *arguments):
+    """`run` deletes the state of car1, unless it is asked."""
+    assert broker.api("PATCH", "/v1/devices/car1/state", {"desired": {"locked": True}})[0] == 200
+    screen = run(*arguments)
+    asks = QUESTION in screen
+    assert f"status={int(asks)}" in screen and ("was deleted" in screen) != asks, screen
+    return asks
+
+
+BEHAVIOURS = pytest.mark.parametrize("behaviour, asks_person, asks_script", [
+    ("0.3", False, False), ("0.4", True, True), ("0.5", True, False)])
+
+
+@BEHAVIOURS
+def test_a_person_and_a_script(behaviour, asks_person, asks_script, start_broker, tmp_path):
+    broker = start_broker(f"behaviour {behaviour}")
+    line = naru_line(broker, "devices state car1 --delete")
+    write_script(tmp_path / "job", line)
+    assert is_asked(broker, type_line, line, tmp_path) == asks_person
+    assert is_asked(broker, type_line, "./job", tmp_path) == asks_script
+    # As `ssh -t host job` and tmux start it.
+    assert is_asked(broker, on_terminal, ["./job"], tmp_path) == asks_script
+
+    # A command that needs --yes never proceeds without it.
+    line = naru_line(broker, "stream clear dead-letter")
+    write_script(tmp_path / "job", line)
+    for typed, asks in (line, asks_person), ("./job", asks_script):
+        screen = type_line(typed, tmp_path)
+        assert "status=1" in screen and (QUESTION in screen) == asks, screen
+        assert ("without --yes" in screen) != asks, screen
+
+
+@needs_root
+@pytest.mark.parametrize("option", ["use_pty", "!use_pty"])
+@BEHAVIOURS
+def test_under_sudo(behaviour, asks_person, asks_script, option, start_broker, tmp_path):
+    broker = start_broker(f"behaviour {behaviour}")
+    (tmp_path / "sudoers").write_text(f"Defaults {option}, !fqdn\nroot ALL=(ALL:ALL) ALL\n")
+    (tmp_path / "sudoers").chmod(0o440)
+    inside = ["unshare", "-m", "sh", "-c", 'mount --bind sudoers /etc/sudoers && exec "$@"', "sh"]
+    line = naru_line(broker, "devices state car1 --delete")
+    write_script(tmp_path / "job", line)
+    write_script(tmp_path / "job-with-sudo", f"sudo {line}")
+    write_script(tmp_path / "job-with-su", f"su -c {shlex.quote(line)}")
+    for typed, asks in [(f"sudo {line}", asks_person), ("sudo ./job", asks_script),
+                        ("./job-with-sudo", asks_script), ("./job-with-su", asks_script)]:
+        assert is_asked(broker, type_line, typed, tmp_path, inside) == asks, typed
+
+
+def test_a_token_that_cannot_read_the_status_gets_the_newest_behaviour(start_broker, tmp_path):
+    broker = start_broker(with_api("behaviour 0.3"))
+    token = create_token(broker, "operator", devices="car1")
+    line = (f"{naru_binary()} --url http://127.0.0.1:{broker.listeners[-1][1]} --token {token} "
+            "devices state car1 --delete")
+    write_script(tmp_path / "job", line)
+    assert is_asked(broker, type_line, line, tmp_path)
+    assert not is_asked(broker, type_line, "./job", tmp_path)
