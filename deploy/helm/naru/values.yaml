@@ -64,10 +64,12 @@ resources:
 shards: 2  # Threads that serve connections. Match it to the processors that a pod can use.
 
 # What to do if the pods cannot be spread evenly: DoNotSchedule or ScheduleAnyway.
-# With fewer than three hosts, only ScheduleAnyway starts all pods, and one host then has a majority.
 spread:
   zones: ScheduleAnyway
   hosts: DoNotSchedule
+  # With DoNotSchedule and fewer hosts than this, each host takes one pod and the others stay pending.
+  # Set it to 3 in production, so that no host has a majority of the pods.
+  minHosts: 1
 
 drainSeconds: 90  # How long a stopping pod may hand over its lanes and clients.
 minReadySeconds: 30  # A pause between the pods of an update; see "Updates" in kubernetes.md.

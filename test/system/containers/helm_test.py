@@ -65,10 +65,21 @@ def test_the_service_account_is_the_default_an_existing_or_a_new_one(values, use
             if each["kind"] == "ServiceAccount"] == created
 
 
+@pytest.mark.parametrize("values, minimum", [
+    ("replicas=3", None), ("spread.minHosts=3", 3),
+    ("spread.minHosts=null", None),  # As with --reuse-values from a chart without this value.
+    ("spread.hosts=ScheduleAnyway", None), ("spread.hosts=ScheduleAnyway,spread.minHosts=3", None)])
+def test_the_pods_need_several_hosts_only_on_request(values, minimum):
+    [pod] = [each["spec"]["template"]["spec"] for each in yaml.safe_load_all(render(values).stdout)
+             if each["kind"] == "StatefulSet"]
+    assert [each.get("minDomains") for each in pod["topologySpreadConstraints"]] == [None, minimum]
+
+
 def test_the_guides_first_command_renders():
     command = guide_blocks("kubernetes.md", "sh")[0].splitlines()[0]
     done = tool("sh", "-c", command.replace("helm install", "helm template"), cwd=ROOT)
     assert 'image: "registry.example/naru:1"' in done.stdout
+    assert "minDomains: 3" in done.stdout
 
 
 @pytest.mark.parametrize("network", ["ipv4", pytest.param("ipv6", marks=pytest.mark.long)],

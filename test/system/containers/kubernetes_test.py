@@ -79,12 +79,14 @@ def test_values_reach_the_pods_and_an_upgrade_keeps_the_key(plane):
 
 
 @pytest.mark.parametrize("hosts, values, pods_by_host", [
-    (2, "replicas=3", [1, 1]),
-    (1, "spread.hosts=ScheduleAnyway", [3]),
-    (3, "replicas=5", [1, 2, 2])])
+    (2, "spread.minHosts=3", [1, 1]),
+    (2, "replicas=3", [1, 2]),
+    (1, "replicas=3", [3]),
+    (1, "spread.hosts=ScheduleAnyway,spread.minHosts=3", [3]),
+    (3, "replicas=5,spread.minHosts=3", [1, 2, 2])])
 @pytest.mark.parametrize("has_tainted_host", [False, True])
-def test_a_majority_shares_a_host_only_on_request(plane, hosts, values, pods_by_host,
-                                                  has_tainted_host):
+def test_a_minimum_of_hosts_keeps_a_majority_apart(plane, hosts, values, pods_by_host,
+                                                   has_tainted_host):
     for number in range(hosts):
         plane.add_host(f"worker-{number}")
     if has_tainted_host:

@@ -35,3 +35,8 @@ certfile /etc/naru/tls/tls.crt
 keyfile /etc/naru/tls/tls.key
 {{- end -}}
 {{- end }}
+
+{{/* Empty without a minimum. Kubernetes accepts one only with DoNotSchedule. */}}
+{{- define "naru.hasMinHosts" -}}
+{{- if and (eq .Values.spread.hosts "DoNotSchedule") (gt (int .Values.spread.minHosts) 1) }}true{{ end }}
+{{- end }}

@@ -52,8 +52,8 @@ spec:
           maxSkew: 1
           whenUnsatisfiable: {{ .Values.spread.hosts }}
           nodeTaintsPolicy: Honor  # A host that takes no pod must not count as the emptiest.
-          {{- if eq .Values.spread.hosts "DoNotSchedule" }}
-          minDomains: 3  # On fewer hosts, a majority would share one.
+          {{- if include "naru.hasMinHosts" . }}
+          minDomains: {{ .Values.spread.minHosts }}
           {{- end }}
           labelSelector:
             matchLabels: {{- include "naru.selector" . | nindent 14 }}
