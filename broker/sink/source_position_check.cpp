@@ -9,7 +9,7 @@ std::int64_t PositionCheck::scan_end() const {
 SourceStart PositionCheck::start() const {
   if (!is_scanning_) return {std::min(scan_end(), position_.offset - 1)};
   SourceStart from{std::max<std::int64_t>(0, scan_end() - SourceStart::scan_margin)};
-  if (from.offset > 0 && position_.newest >= 0) from.timestamp = position_.newest;
+  if (from.offset > 0) from.timestamp = position_.newest >= 0 ? position_.newest : rescan_from_;
   return from;
 }
 
@@ -34,9 +34,14 @@ PositionCheck::Step PositionCheck::scan(std::int64_t offset, const RecordMark* r
     result_.move_past(*record);
     return Step::skip;
   }
+  const bool has_seen_all = log_start >= start().offset;
+  if (position_.newest < 0 && result_.newest >= 0 && !has_seen_all && start().offset > 0 &&
+      !rescan_from_) {
+    rescan_from_ = result_.newest;
+    return Step::seek;
+  }
   result_.offset = std::min(offset, position_.offset);
   if (result_.last.offset >= result_.offset) result_.last = {};  // The log has shrunk again.
-  const bool has_seen_all = log_start >= start().offset;
   result_.newest = std::max(result_.newest, has_seen_all ? 0 : position_.newest);
   return Step::found;
 }

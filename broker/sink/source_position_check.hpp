@@ -8,6 +8,9 @@
 // that is newer than all that were, or one at or after the last record's offset. Compaction and
 // retention leave no such record below the position.
 //
+// A position without timestamps, as after a reset, learns the newest one in a second scan. That
+// begins at the first record that is as new as any of the first scan.
+//
 // Sans-IO; a value. Owned by SourceCore.
 #pragma once
 
@@ -53,6 +56,7 @@ class PositionCheck {
 
   SourcePosition position_, result_;
   bool is_scanning_ = false;  // Set once the last record has proved missing or different.
+  std::optional<std::int64_t> rescan_from_;  // A timestamp. Set when the second scan begins.
 };
 
 }  // namespace naru::broker

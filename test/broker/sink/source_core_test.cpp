@@ -264,6 +264,31 @@ TEST_CASE("A source keeps its offset if its last record was compacted away", "[s
   CHECK(source.done() == 13);
 }
 
+TEST_CASE("A position that is only an offset learns the newest timestamp below it", "[source]") {
+  std::vector<RecordMark> log;
+  for (std::int64_t offset = 0; offset <= 500; ++offset) log.push_back(record_at(offset));
+  log[150].timestamp += 30'000;
+  const auto find = [&log](const SourcePosition& position) {
+    PositionCheck check{position};
+    auto step = PositionCheck::Step::seek;
+    for (int seeks = 0; step == PositionCheck::Step::seek; ++seeks) {
+      REQUIRE(seeks < 3);
+      const SourceStart start = check.start();
+      auto record = std::ranges::find_if(log, [&start](const RecordMark& each) {
+        return each.offset >= start.offset ||
+               (start.timestamp && each.timestamp >= *start.timestamp);
+      });
+      for (step = PositionCheck::Step::skip; step == PositionCheck::Step::skip; ++record)
+        step = check.on_read(record->offset, &*record, 0);
+    }
+    return check.result();
+  };
+  const SourcePosition learned = find(SourcePosition{500});
+  CHECK(learned == SourcePosition{500, log[499], log[150].timestamp});
+  log.erase(log.begin() + 499);  // Compaction.
+  CHECK(find(learned).offset == 500);
+}
+
 TEST_CASE("Offset metadata counts only for the offset that it was written for", "[source]") {
   const SourcePosition position{10, record_at(8), 2000};
   CHECK(offset_metadata_of(position) == "naru1 10 8 1008 0 2000");
