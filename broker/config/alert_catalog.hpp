@@ -14,6 +14,7 @@ struct AlertCatalog {
   std::vector<TripConfig> trips;
   std::string alert_stream, trip_stream;
   ZoneCatalog zones;
+  AlertSemantics semantics;
   std::shared_ptr<const AlertSet> alert_set;  // Null without alerts and trips.
   std::shared_ptr<const ZoneSet> zone_set;    // A copy of zones.in_force(), for the shards.
   // Set once the node has read the record set. Until then it may lack definitions of the API.

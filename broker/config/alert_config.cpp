@@ -1,8 +1,10 @@
 // broker/config/alert_config.cpp
 #include "broker/config/alert_config.hpp"
 
+#include "broker/config/config.hpp"
 #include "broker/fleet/alert/alert_set.hpp"
 #include "broker/fleet/device/state_expression.hpp"
+#include "broker/rules/report_fields.hpp"
 #include "broker/rules/zone/zone.hpp"
 
 namespace naru::broker {
@@ -51,7 +53,7 @@ const std::vector<OptionRow<TripConfig>>& trip_options() {
     option<&TripConfig::begin>({.key = "begin", .help = "Condition on the device's state that begins a trip."}),
     option<&TripConfig::end>({.key = "end", .help = "Condition that ends the trip. Defaults to the negation of begin."}),
     option<&TripConfig::lasts>({.key = "for", .type = OptionType::duration, .default_text = "0", .max = alert_duration_ms_max, .help = "How long end must hold, so that a short stop does not end the trip."}),
-    option<&TripConfig::silent>({.key = "silent", .type = OptionType::duration, .default_text = "15m", .max = alert_duration_ms_max, .help = "End a trip when the device has been silent or without a fix for this long, and at least for the time of for; 0 for never."}),
+    option<&TripConfig::silent>({.key = "silent", .type = OptionType::duration, .max = alert_duration_ms_max, .help = "End a trip when the device has been silent or without a fix for this long, and at least for the time of for; 0 for never. Defaults to 15m if begin or end reads the speed. Behaviour 0.3 has no default, and 0.4 has 15m for every trip."}),
     option<&TripConfig::odometer>({.key = "odometer", .help = "Expression for the odometer in metres, such as mileage_km * 1000. If not set, the distance is measured between positions."}),
     option<&TripConfig::tags>({.key = "tags", .help = "Keys of the device's tags that each trip carries, separated by commas. A change of one of them ends the trip."}),
     option<&TripConfig::speed>({.key = "speed", .help = "Expression whose highest value is the trip's top_speed. Defaults to the field speed."}),
@@ -69,8 +71,22 @@ const std::vector<OptionRow<ZoneConfig>>& zone_options() {
 }
 // clang-format on
 
+AlertSemantics alert_semantics_of(const Config& config) {
+  AlertSemantics semantics{config.behaviour_or_newest()};
+  for (const RuleConfig& rule : config.rules) {
+    ReportFields report;
+    if (rule.transient.empty() || report.parse_transient(rule.transient)) continue;
+    for (const JsonPath& path : report.transient()) {
+      Bytes& leaf_path = semantics.transient.emplace_back();
+      for (const JsonStep& name : path) leaf_path.append(std::get<Bytes>(name)).push_back('\0');
+    }
+  }
+  return semantics;
+}
+
 Result<std::shared_ptr<const AlertSet>> compile_alerts(const std::vector<AlertConfig>& alerts,
-                                                       const std::vector<TripConfig>& trips) {
+                                                       const std::vector<TripConfig>& trips,
+                                                       const AlertSemantics& semantics) {
   const auto ms = [](Millis time) { return static_cast<std::uint64_t>(time.count()); };
   std::vector<Bytes> unloaded;
   const auto skips = [&unloaded](const AlertingSection& section) {
@@ -88,10 +104,11 @@ Result<std::shared_ptr<const AlertSet>> compile_alerts(const std::vector<AlertCo
   trip_definitions.reserve(trips.size());
   for (const TripConfig& each : trips) {
     if (skips(each)) continue;
+    const auto silent_ms = each.silent ? std::optional{ms(*each.silent)} : std::nullopt;
     trip_definitions.push_back({each.name, each.begin, each.end, ms(each.lasts), each.speed,
-                                each.match, ms(each.silent), each.odometer, each.tags});
+                                each.match, silent_ms, each.odometer, each.tags});
   }
-  return AlertSet::compile(alert_definitions, trip_definitions, std::move(unloaded));
+  return AlertSet::compile(alert_definitions, trip_definitions, std::move(unloaded), semantics);
 }
 
 std::shared_ptr<const ZoneSet> collect_zones(const std::vector<ZoneConfig>& zones) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/config/access_config.hpp"
+#include "broker/fleet/alert/alert_definition.hpp"
 #include "storage/base/options.hpp"
 
 namespace naru::broker {
@@ -18,6 +19,7 @@ namespace naru::broker {
 class AlertSet;
 class Zone;
 class ZoneSet;
+struct Config;
 
 inline constexpr std::size_t zones_max = 10'000;
 
@@ -42,8 +44,8 @@ struct AlertConfig : AlertingSection {
 
 struct TripConfig : AlertingSection {
   std::string begin, end, speed, match, odometer, tags;
-  Millis lasts{0};  // The option `for`.
-  Millis silent{900'000};
+  Millis lasts{0};               // The option `for`.
+  std::optional<Millis> silent;  // Its default depends on the behaviour and the conditions.
 
   bool operator==(const TripConfig&) const = default;
 };
@@ -76,8 +78,12 @@ const std::vector<OptionRow<AlertConfig>>& alert_options();
 const std::vector<OptionRow<TripConfig>>& trip_options();
 const std::vector<OptionRow<ZoneConfig>>& zone_options();
 
+// REQUIRES: `config` is the effective one, with the rules of the API.
+AlertSemantics alert_semantics_of(const Config& config);
+// The semantics do not decide whether a definition is valid.
 Result<std::shared_ptr<const AlertSet>> compile_alerts(const std::vector<AlertConfig>& alerts,
-                                                       const std::vector<TripConfig>& trips);
+                                                       const std::vector<TripConfig>& trips,
+                                                       const AlertSemantics& semantics = {});
 // Leaves out the zones that are not read.
 std::shared_ptr<const ZoneSet> collect_zones(const std::vector<ZoneConfig>& zones);
 

@@ -17,6 +17,7 @@ class ReportFields {
 
   bool has_time() const { return time_.has_value(); }
   bool has_position() const { return !position_.empty(); }
+  const std::vector<JsonPath>& transient() const { return transient_; }  // Without indexes.
   bool adds_members() const { return has_position() || !transient_.empty(); }
   // Returns Unix milliseconds, or nothing if the time is null or scope.fault is set.
   std::optional<double> time_of(Scope& scope) const;

@@ -60,11 +60,13 @@ Result<AlertReplay> plan_alert_trial(BytesView body, const Control& control,
   const auto alert =
       parse_alert_definition(name.is_string() ? name.get<Bytes>() : "", dump(definition));
   if (!alert) return alert.error();
-  const std::shared_ptr<const ZoneSet> zones = control.alerts()->zone_set;
+  const std::shared_ptr<const AlertCatalog> catalog = control.alerts();
+  const std::shared_ptr<const ZoneSet> zones = catalog->zone_set;
   if (const auto fault = find_expression_fault(*alert, zones.get()))
     return Error{Errc::invalid, fault->text};
   if (!stream) return stream.error();
-  return AlertReplay{*compile_alerts({*alert}, {}), zones, rules, *stream, device, *times};
+  return AlertReplay{
+      *compile_alerts({*alert}, {}, catalog->semantics), zones, rules, *stream, device, *times};
 }
 
 }  // namespace

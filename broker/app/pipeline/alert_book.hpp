@@ -1,7 +1,7 @@
 // broker/app/pipeline/alert_book.hpp
 //
 // AlertBook has the alerts, trips and zones in force. A compiled set keeps its address until its
-// sections change, so a shard can skip an unrelated change.
+// sections or their AlertSemantics change, so a shard can skip an unrelated change.
 //
 // No IO. Any thread, but one change at a time. Owned by Reloader.
 #pragma once
@@ -15,7 +15,7 @@ namespace naru::broker {
 class AlertBook {
  public:
   // REQUIRES: `config` comes from with_definitions() of a valid file.
-  void use(const AlertingConfig& config, const ZoneCatalog& zones, bool is_confirmed);
+  void use(const Config& config, const ZoneCatalog& zones, bool is_confirmed);
   std::shared_ptr<const AlertCatalog> catalog() const;
 
  private:

@@ -6,13 +6,15 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <vector>
 
+#include "storage/base/behaviour.hpp"
 #include "storage/base/bytes.hpp"
 
 namespace naru::broker {
 
 inline constexpr std::size_t alerts_max = 256, trips_max = 16;
-inline constexpr std::uint64_t trip_silent_ms_default = 900'000;
 
 struct AlertDefinition {
   Bytes name;
@@ -36,11 +38,20 @@ struct TripDefinition {
   std::uint64_t for_ms = 0;  // How long `end` must last.
   Bytes speed{};             // An expression; empty for the field `speed`.
   Bytes match{};
-  std::uint64_t silent_ms = trip_silent_ms_default;  // 0 if no silence ends a trip.
-  Bytes odometer{};                                  // An expression, in metres.
+  // 0 if no silence ends a trip; nothing for the behaviour's default.
+  std::optional<std::uint64_t> silent_ms{};
+  Bytes odometer{};  // An expression, in metres.
   Bytes tags{};
 
   bool operator==(const TripDefinition&) const = default;
+};
+
+// The rest of the configuration that decides what a definition means.
+struct AlertSemantics {
+  Behaviour behaviour = newest_behaviour;
+  std::vector<Bytes> transient{};  // The `transient` fields of all rules, as paths of a StateLeaf.
+
+  bool operator==(const AlertSemantics&) const = default;
 };
 
 }  // namespace naru::broker

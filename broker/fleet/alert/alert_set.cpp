@@ -2,18 +2,21 @@
 #include "broker/fleet/alert/alert_set.hpp"
 
 #include <algorithm>
+#include <boost/algorithm/string/predicate.hpp>
 #include <boost/crc.hpp>
 
 #include "broker/fleet/device/device_pattern.hpp"
 #include "broker/fleet/device/state_expression.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/archive.hpp"
+#include "storage/base/behaviour_table.hpp"
 #include "storage/base/options.hpp"
 
 namespace naru::broker {
 namespace {
 
 constexpr std::uint64_t alert_duration_ms_max = 366ULL * 24 * 3'600'000;
+constexpr std::uint64_t trip_silent_ms_default = 900'000;
 
 Error invalid_definition(Bytes text) { return {Errc::invalid, std::move(text)}; }
 
@@ -38,11 +41,13 @@ bool CompiledDefinition::applies_to(BytesView device) const {
 
 Result<std::shared_ptr<const AlertSet>> AlertSet::compile(std::span<const AlertDefinition> alerts,
                                                           std::span<const TripDefinition> trips,
-                                                          std::vector<Bytes> unloaded) {
+                                                          std::vector<Bytes> unloaded,
+                                                          AlertSemantics semantics) {
   if (alerts.size() > alerts_max) return invalid_definition("at most 256 alerts can be defined");
   if (trips.size() > trips_max) return invalid_definition("at most 16 trips can be defined");
   AlertSet set;
   set.unloaded_ = std::move(unloaded);
+  set.semantics_ = std::move(semantics);
   for (const AlertDefinition& each : alerts) {
     if (const Result<void> added = set.add(each); !added)
       return invalid_definition("alert " + each.name + ": " + added.error().text);
@@ -91,9 +96,40 @@ Result<void> AlertSet::add(const TripDefinition& trip) {
   const BytesView speed = trip.speed.empty() ? BytesView{"speed"} : trip.speed;
   Result<void> parsed = parse(added, trip.tags, {"begin", trip.begin}, {"end", trip.end},
                               {"speed", speed}, {"odometer", trip.odometer});
+  if (!parsed) return parsed;
   // After the id is made, so that the open trips of earlier releases keep theirs.
-  added.silent_ms = trip.silent_ms == 0 ? 0 : std::max(trip.silent_ms, trip.for_ms);
-  return parsed;
+  const std::uint64_t silent_ms = trip.silent_ms.value_or(default_silent_ms(added));
+  added.silent_ms = silent_ms == 0 ? 0 : std::max(silent_ms, trip.for_ms);
+  return {};
+}
+
+// A tracker that loses its fix or its network leaves its last speed in the state, so a trip that
+// waits for a low speed would never end. Other values, such as the ignition, can be reported only
+// when they change. The option `speed` is often omitted, so a field's name also shows a speed.
+std::uint64_t AlertSet::default_silent_ms(const CompiledDefinition& trip) const {
+  const auto is_speed = [&](std::size_t input) {
+    return std::ranges::count(trip.value_inputs, input) != 0 ||
+           boost::algorithm::icontains(inputs_[input].label, "speed");
+  };
+  const bool reads_speed =
+      std::ranges::any_of(std::span{trip.inputs}.first(trip.condition_inputs), is_speed);
+  const Difference difference =
+      reads_speed ? Difference::silent_for_speed : Difference::silent_for_any_trip;
+  return applies(semantics_.behaviour, difference) ? trip_silent_ms_default : 0;
+}
+
+// A rule reports null for a transient field to say that it is absent, so that is always a value.
+NullValues AlertSet::find_null_values(const CompiledDefinition& definition) const {
+  const bool is_any_value =
+      applies(semantics_.behaviour, definition.is_trip ? Difference::null_value_in_trips
+                                                       : Difference::null_value_in_alerts);
+  NullValues values;
+  for (std::size_t place = 0; place < definition.condition_inputs; ++place) {
+    const Bytes& path = inputs_[definition.inputs[place]].leaf_path;
+    const auto contains_field = [&](const Bytes& transient) { return path.starts_with(transient); };
+    values[place] = is_any_value || std::ranges::any_of(semantics_.transient, contains_field);
+  }
+  return values;
 }
 
 Result<void> AlertSet::parse_tags(CompiledDefinition& definition, BytesView keys) {
@@ -148,9 +184,11 @@ Result<void> AlertSet::parse(CompiledDefinition& definition, BytesView tags, Sou
   definition.id = definition_id(encoded);
   definition.on_id = definition_id(on.text);
   definition.odometer_id = definition_id(odometer.text);
-  definition.reads_tags = fields.reads_tags();
+  definition.follows_tags =
+      fields.reads_tags() && applies(semantics_.behaviour, Difference::tag_counts_at_once);
   definition.reads_position = fields.reads_position();
   for (const JsonPath& path : fields.paths()) definition.inputs.push_back(add_input(path));
+  definition.null_values = find_null_values(definition);
   if (definition.value) add_field_places(definition.value->root(), definition.value_inputs);
   for (std::size_t& place : definition.value_inputs) place = definition.inputs[place];
   if (definition.odometer)

@@ -25,11 +25,15 @@ struct CompiledDefinition {
   std::uint64_t for_ms = 0, silent_ms = 0;
   std::vector<std::size_t> inputs{};  // For each field of the expressions, its AlertSet::Input.
   std::size_t condition_inputs = 0;   // So many of them, at the front, are read by `on` or `off`.
+  NullValues null_values{};
   std::vector<std::size_t> value_inputs{};  // The AlertSet::Input of each field of `value`.
   std::vector<std::size_t> odometer_inputs{};
   std::vector<Bytes> carried_tags{};
   bool is_trip = false, each_feature = false;
-  bool reads_position = false, reads_tags = false;  // In its expressions.
+  bool reads_position = false;  // In its expressions.
+  // Set if its expressions read tags, and Difference::tag_counts_at_once applies. If not, they read
+  // the present tags at each report.
+  bool follows_tags = false;
   // Hashes of single expressions. They show what an edit of the definition has left unchanged.
   std::uint64_t on_id = 0, odometer_id = 0;
 
@@ -50,7 +54,8 @@ class AlertSet {
   // defined, but cannot be compiled.
   static Result<std::shared_ptr<const AlertSet>> compile(std::span<const AlertDefinition> alerts,
                                                          std::span<const TripDefinition> trips,
-                                                         std::vector<Bytes> unloaded = {});
+                                                         std::vector<Bytes> unloaded = {},
+                                                         AlertSemantics semantics = {});
 
   // Both are sorted by name.
   const std::vector<CompiledDefinition>& alerts() const { return alerts_; }
@@ -58,6 +63,7 @@ class AlertSet {
   // Returns null if no alert or trip has this id.
   const CompiledDefinition* find(std::uint64_t id) const;
   const std::vector<Bytes>& unloaded() const { return unloaded_; }
+  const AlertSemantics& semantics() const { return semantics_; }
   const std::vector<Input>& inputs() const { return inputs_; }
   bool reads_position() const { return reads_position_; }
   bool reads_tags() const { return reads_tags_; }  // Also to carry them.
@@ -79,7 +85,10 @@ class AlertSet {
                      Source value, Source odometer = {});
   Result<void> parse_tags(CompiledDefinition& definition, BytesView keys);
   std::size_t add_input(const JsonPath& path);
+  NullValues find_null_values(const CompiledDefinition& definition) const;
+  std::uint64_t default_silent_ms(const CompiledDefinition& trip) const;
 
+  AlertSemantics semantics_;
   std::vector<CompiledDefinition> alerts_, trips_;
   std::vector<Input> inputs_;
   std::vector<Bytes> unloaded_, tag_keys_;

@@ -91,7 +91,8 @@ void correct_trip_copies(Gap& later, const Gap& filled, const OpenTrip& before,
       copy.start = after.start;
       copy.measured = after.measured;
       copy.counted_from = after.counted_from;
-      if (joined != filled.joined.open.end()) replace_top_speed(copy, filled.to, joined->top_speed);
+      if (joined != filled.joined.open.end() && joined->started_at == after.started_at)
+        replace_top_speed(copy, filled.to, joined->top_speed);
       for (const auto mm : {&OpenTrip::distance_mm, &OpenTrip::odometer_mm})
         copy.*mm = std::max(copy.*mm + after.*mm, before.*mm) - before.*mm;
     }
@@ -318,7 +319,7 @@ bool BacklogStep::report_passed_alarm(const CompiledDefinition& alert, const Dev
     return context_.set.is_input(alert, leaf.path);
   };
   const auto may_have_run = [at](const Gap& gap) { return gap.is_filling && at <= gap.reached; };
-  if (alert.is_trip || live_.last_change_at(alert.id) >= at ||
+  if (alert.is_trip || alert.null_values.none() || live_.last_change_at(alert.id) >= at ||
       std::ranges::none_of(state.reported.removals(), is_input) ||
       std::ranges::count(live_.alerts.open, alert.name, &OpenAlert::name) != 0 ||
       std::ranges::any_of(backlog_.row.gaps, may_have_run))

@@ -58,10 +58,10 @@ WallMillis DefinitionStep::now() const {
 
 WallMillis DefinitionStep::select(const CompiledDefinition& definition) {
   definition_ = &definition;
-  not_before_ = definition.reads_tags && !definition.is_trip
+  not_before_ = definition.follows_tags && !definition.is_trip
                     ? std::min(watch.last_change_at(definition.id), context.wall)
                     : 0;
-  if (definition.reads_tags && context.tag_history_row != nullptr &&
+  if (definition.follows_tags && context.tag_history_row != nullptr &&
       std::exchange(scope_tags_at_, now()) != now())
     scope_.set_tags(tags_at(now()));
   values_.clear();
@@ -79,12 +79,15 @@ WallMillis DefinitionStep::select(const CompiledDefinition& definition) {
 }
 
 DefinitionStep::Truth DefinitionStep::test(const std::optional<WatchCondition>& condition) {
-  return condition ? condition->test(scope_, {values_.data(), values_.size()}) : std::nullopt;
+  if (!condition) return std::nullopt;
+  return condition->test(scope_, {values_.data(), values_.size()}, definition_->null_values);
 }
 
-bool DefinitionStep::has_reported_null() const {
-  const std::span inputs{values_.data(), definition_->condition_inputs};
-  return std::ranges::count(inputs, JsonSpan::Kind::null, &JsonSpan::kind) != 0;
+bool DefinitionStep::has_null_value() const {
+  for (std::size_t i = 0; i < definition_->condition_inputs; ++i) {
+    if (values_[i].kind == JsonSpan::Kind::null && definition_->null_values[i]) return true;
+  }
+  return false;
 }
 
 Value DefinitionStep::evaluate(const std::optional<Expression>& expression) {

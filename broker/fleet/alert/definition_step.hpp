@@ -48,8 +48,8 @@ class DefinitionStep {
   WallMillis now() const;
 
   Truth test(const std::optional<WatchCondition>& condition);
-  // Returns true if a field of the conditions was reported as null.
-  bool has_reported_null() const;
+  // Returns true if a field of the conditions was reported as null, and that null is a value.
+  bool has_null_value() const;
   Value evaluate(const std::optional<Expression>& expression);
   const std::optional<DeviceScope::Lookup>& nearest_zone() const { return scope_.nearest_zone(); }
   // Returns the inputs as a JSON object.

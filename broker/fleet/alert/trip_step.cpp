@@ -233,7 +233,7 @@ void apply_to_trip(DefinitionStep& step) {
 
   // Some trackers report no speed while the car stands. A resent fix does not show that it stands.
   const bool is_resent = step.sample->repeats_time && !step.sample->is_heartbeat;
-  if (!ends && !is_resent && definition.for_ms != 0 && step.has_reported_null())
+  if (!ends && !is_resent && definition.for_ms != 0 && step.has_null_value())
     ends = stays_put(*trip, sample, step.watch.find_pending(definition.id) != nullptr);
   const bool goes_on = measure_trip(step, *trip, sample, ends);
   if (const auto stopped_at = ends ? step.follow(ends) : std::nullopt)

@@ -31,11 +31,12 @@ WatchCondition::Part WatchCondition::split(BytesView text, const Expression::Nod
 }
 
 WatchCondition::Outcome WatchCondition::test_part(const Part& part, DeviceScope& scope,
-                                                  std::span<const JsonSpan> values) {
-  if (part.operands.empty()) return test_leaf(part, scope, values);
+                                                  std::span<const JsonSpan> values,
+                                                  NullValues null_values) {
+  if (part.operands.empty()) return test_leaf(part, scope, values, null_values);
   Outcome result = part.needs_all ? Outcome::holds : Outcome::lacks_field;
   for (const Part& each : part.operands) {
-    const Outcome outcome = test_part(each, scope, values);
+    const Outcome outcome = test_part(each, scope, values, null_values);
     if (part.needs_all) {
       result = std::min(result, outcome);
     } else if (outcome != Outcome::lacks_field) {
@@ -47,13 +48,18 @@ WatchCondition::Outcome WatchCondition::test_part(const Part& part, DeviceScope&
 // NOLINTEND(misc-no-recursion)
 
 WatchCondition::Outcome WatchCondition::test_leaf(const Part& part, DeviceScope& scope,
-                                                  std::span<const JsonSpan> values) {
+                                                  std::span<const JsonSpan> values,
+                                                  NullValues null_values) {
   const auto reads = [&](JsonSpan::Kind kind) {
     return std::ranges::any_of(part.fields, [&](std::size_t i) { return values[i].kind == kind; });
   };
   const bool lacks_field = reads(JsonSpan::Kind::missing);
+  const auto is_unknown = [&](std::size_t i) {
+    return values[i].kind == JsonSpan::Kind::null && !null_values[i];
+  };
   std::optional<bool> truth = scope.test(part.leaf, values);
-  if (!truth && !lacks_field && reads(JsonSpan::Kind::null)) {
+  if (!truth && !lacks_field && reads(JsonSpan::Kind::null) &&
+      std::ranges::none_of(part.fields, is_unknown)) {
     scope.set_strict(false);
     truth = scope.test(part.leaf, values);
     scope.set_strict(true);
@@ -65,13 +71,13 @@ WatchCondition::Outcome WatchCondition::test_leaf(const Part& part, DeviceScope&
 WatchCondition::WatchCondition(BytesView text, Expression whole)
     : whole_(std::move(whole)), parts_(split(text, whole_.root(), false)) {}
 
-std::optional<bool> WatchCondition::test(DeviceScope& scope,
-                                         std::span<const JsonSpan> values) const {
+std::optional<bool> WatchCondition::test(DeviceScope& scope, std::span<const JsonSpan> values,
+                                         NullValues null_values) const {
   // The parts agree with every result that the whole has, and cost more.
   const std::optional<bool> truth = scope.test(whole_, values);
   if (truth || scope.fault()) return truth;
   const auto zone = scope.nearest_zone();
-  const Outcome outcome = test_part(parts_, scope, values);
+  const Outcome outcome = test_part(parts_, scope, values, null_values);
   scope.set_nearest_zone(zone);
   if (outcome != Outcome::holds && outcome != Outcome::fails) return std::nullopt;
   return outcome == Outcome::holds;

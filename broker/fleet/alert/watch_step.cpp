@@ -7,6 +7,7 @@
 #include "broker/fleet/alert/alert_step.hpp"
 #include "broker/fleet/alert/open_trip.hpp"
 #include "broker/fleet/alert/trip_step.hpp"
+#include "storage/base/behaviour_table.hpp"
 
 namespace naru::broker {
 namespace {
@@ -33,6 +34,8 @@ bool survives_edit(DefinitionStep& step, const OpenAlert& alert, const CompiledD
   if (alert.is_silence != next.is_silence_alert()) return false;
   step.select(next);
   if (next.value && step.reading.field(next.value_inputs.front()).at == 0) return false;
+  if (!applies(step.context.set.semantics().behaviour, Difference::edit_keeps_alert))
+    return !next.on || step.test(next.on) == true;
   return step.test(next.on) != false || (alert.on_id == next.on_id && !clears_alert(step, false));
 }
 
@@ -98,11 +101,12 @@ bool WatchStep::is_concerned(const CompiledDefinition& definition) const {
 void WatchStep::run_definition(DefinitionStep& step, const CompiledDefinition& definition,
                                bool applies_values) {
   const WallMillis newest = step.select(definition);
+  const bool has_new_tags = step.sample != nullptr && step.sample->kind == SampleNote::Kind::tags;
+  if (has_new_tags && !definition.is_trip && !definition.follows_tags) return;
   if (definition.is_silence_alert()) return step_silence(step);
   const auto pass_time = definition.is_trip ? pass_trip_time : pass_alert_time;
   if (!applies_values) return pass_time(step);
   const SampleNote& sample = *step.sample;
-  const bool has_new_tags = sample.kind == SampleNote::Kind::tags;
   if (sample.kind == SampleNote::Kind::ignored || watch_.is_repeat(definition.id, sample) ||
       std::ranges::count(sample.taken_for, definition.id) != 0)
     return;
@@ -110,15 +114,15 @@ void WatchStep::run_definition(DefinitionStep& step, const CompiledDefinition& d
     if (definition.is_trip) apply_late_fix(step);
     return;
   }
-  if (definition.is_trip && definition.reads_tags && apply_before_trip(step)) return;
+  if (definition.is_trip && definition.follows_tags && apply_before_trip(step)) return;
   // Only a way that belongs to earlier tags may undo what their change has done to a trip.
   const bool precedes_change =
-      definition.reads_tags &&
+      definition.follows_tags &&
       sample.stamp.at < std::min(watch_.last_change_at(definition.id), context_.wall);
   if (precedes_change && definition.is_trip && has_stayed(step)) return;
   const bool had_changed = std::exchange(watch_.has_changed_alerts, false);
   if (!has_new_tags || definition.is_trip) pass_time(step);
-  if (!has_new_tags || definition.reads_tags) {
+  if (!has_new_tags || definition.follows_tags) {
     definition.is_trip ? apply_to_trip(step) : apply_to_alert(step);
     if (watch_.has_changed_alerts && (definition.is_trip || !precedes_change))
       watch_.note_change(definition.id, sample.stamp);

@@ -93,7 +93,7 @@ TEST_CASE("a late sample that no gap takes is counted", "[alert]") {
 }
 
 TEST_CASE("an alarm that newer reports have overtaken is reported once", "[alert]") {
-  Drive drive{{{"sos", "alarm = 'sos'"}}};
+  Drive drive{{{"sos", "alarm = 'sos'"}}, {}, trial_drive::transient_alarm()};
   drive.batch({{1, R"({"alarm":null})"}, {3, R"({"alarm":null})"}});
   for (int i = 0; i < 2; ++i) drive.report(2, R"({"alarm":"sos"})");
   CHECK(drive.events() == "+sos@2! -sos@3!");

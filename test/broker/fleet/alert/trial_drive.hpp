@@ -9,10 +9,14 @@
 
 namespace naru::broker::trial_drive {
 
+// The semantics of a new store whose state rule has `transient alarm`.
+inline AlertSemantics transient_alarm() { return {.transient = {Bytes{"alarm"} + '\0'}}; }
+
 struct Drive {
   explicit Drive(const std::vector<AlertDefinition>& alerts,
-                 const std::vector<TripDefinition>& trips = {})
-      : trial(AlertSet::compile(alerts, trips).value(), nullptr) {}
+                 const std::vector<TripDefinition>& trips = {},
+                 const AlertSemantics& semantics = {})
+      : trial(AlertSet::compile(alerts, trips, {}, semantics).value(), nullptr) {}
 
   // The samples arrive together, as soon as the last one is measured.
   void batch(const std::vector<std::pair<WallMillis, BytesView>>& samples) {

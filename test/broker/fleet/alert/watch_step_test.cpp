@@ -77,8 +77,10 @@ TEST_CASE("silence of a device, of one signal, and in one state", "[alert]") {
   CHECK(drive.events() == "+gps@11 +any@18 -any@30 +any@40 +on@41");
 }
 
-TEST_CASE("a reported null is a value, as in a rule", "[alert]") {
-  Drive drive{{{"gear", "shift in ('D', 'R')"}, {"ajar", "shift != 'D' and door != 'shut'"}}};
+TEST_CASE("with behaviour 0.4, a reported null is a value, as in a rule", "[alert]") {
+  Drive drive{{{"gear", "shift in ('D', 'R')"}, {"ajar", "shift != 'D' and door != 'shut'"}},
+              {},
+              {Behaviour::release_0_4}};
   drive.batch({{1, R"({"shift":"D"})"}, {2, R"({"shift":null})"}});
   CHECK(drive.events() == "+gear@1 -gear@2");
 }
@@ -87,7 +89,9 @@ TEST_CASE("an alternative whose field was never reported keeps no alert open", "
   const Bytes when =
       GENERATE("alarm = 'sos' or panic = 'sos'", "not (panic != 'sos' and alarm != 'sos')",
                "panic > 1 and fuel < 5 or alarm = 'sos'");
-  Drive drive{{{"sos", when}, {"guess", "not (alarm = 'sos' or panic = 'sos')"}}};
+  Drive drive{{{"sos", when}, {"guess", "not (alarm = 'sos' or panic = 'sos')"}},
+              {},
+              trial_drive::transient_alarm()};
   constexpr BytesView pressed = R"({"alarm":"sos","fuel":1})";
   drive.batch({{1, pressed}, {2, R"({"alarm":null})"}, {3, pressed}, {4, R"({"alarm":"no"})"}});
   CHECK(drive.events() == "+sos@1 -sos@2 +sos@3 -sos@4");
