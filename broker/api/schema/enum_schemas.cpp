@@ -69,7 +69,7 @@ std::vector<EnumSchema> enum_schemas() {
     {"DeadLetterReason",
      "key_missing not_json key_too_long too_many_keys wrong_type not_split refused no_topic",
      "`refused` and `no_topic` come from a sink, and the others from a rule"},
-    {"AlertChange", "raised cleared", "The two alternate for each alert and device. Late events come in pairs."},
+    {"AlertChange", "raised cleared", "The two alternate for each alert and device. Late events come in pairs. In the stream, the last event is the present state."},
     {"ErasureRemainderKind",
      "retained_messages undated_records undated_results unsearched_streams state_values commands "
      "tags other_keys topic_keys session queues copies",
@@ -78,7 +78,7 @@ std::vector<EnumSchema> enum_schemas() {
      "The cause of a change that no report has caused"},
     {"TripEndReason", "stopped silence no_fix tags_changed requested definition_changed state_deleted rolled_back",
      "Why a trip has ended"},
-    {"DistanceSource", "positions odometer", "What a trip's distance was measured by"},
+    {"DistanceSource", "positions odometer", "What a trip's distance was measured by; null if the distance is unknown"},
     {"DefinitionSource", "file api", "In a list: the configuration file or the API"},
     {"GeoJsonType", "FeatureCollection Feature Point LineString Polygon MultiPolygon",
      "A type of RFC 7946"},

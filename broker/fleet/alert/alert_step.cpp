@@ -105,7 +105,34 @@ void end_visit(DefinitionStep& step) {
   step.watch.has_changed_alerts = true;
 }
 
+AlertEvent repeated_event(const CompiledDefinition& alert, BytesView device, EventKind kind,
+                          WallMillis at, BytesView values, MeasurementTimes measured) {
+  JsonObjectWriter json = begin_alert_event(alert.name, device, kind, at, values, true);
+  json.raw("repeat", "true");
+  return {alert.name, Bytes{device}, kind, at, json.finish(), std::move(measured), 0, true};
+}
+
 }  // namespace
+
+void repeat_present_states(const AlertSet& set, BytesView device, DeviceWatch& watch) {
+  if (std::ranges::none_of(watch.events, &AlertEvent::is_late)) return;
+  for (const CompiledDefinition& alert : set.alerts()) {
+    const auto last =
+        std::find_if(watch.events.rbegin(), watch.events.rend(), [&](const AlertEvent& each) {
+          return each.kind != EventKind::trip && each.name == alert.name;
+        });
+    if (last == watch.events.rend() || !last->is_late) continue;
+    const auto open = std::ranges::find(watch.alerts.open, alert.name, &OpenAlert::name);
+    const bool is_open = open != watch.alerts.open.end();
+    if (is_open && last->kind == EventKind::cleared) {
+      watch.add_event(repeated_event(alert, device, EventKind::raised, open->raised_at,
+                                     open->values, open->measured));
+    } else if (!is_open && last->kind == EventKind::raised) {
+      const WallMillis at = std::max(last->at, watch.last_change_at(alert.id));
+      watch.add_event(repeated_event(alert, device, EventKind::cleared, at, "{}", {}));
+    }
+  }
+}
 
 AlertEvent forced_alert_event(BytesView alert, BytesView device, EventKind kind, WallMillis at,
                               BytesView reason, bool is_late) {

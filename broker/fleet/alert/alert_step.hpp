@@ -24,6 +24,10 @@ void resume_alert(DefinitionStep& step, WallMillis since);
 // Passes the time and applies the sample for an alert with `silent`.
 void step_silence(DefinitionStep& step);
 
+// If the last of an alert's events is late and differs from its present state, adds that state
+// again, marked `late` and `repeat`. So a consumer ends right whether or not it skips late events.
+void repeat_present_states(const AlertSet& set, BytesView device, DeviceWatch& watch);
+
 // Returns the event of a change that no report has caused.
 AlertEvent forced_alert_event(BytesView alert, BytesView device, AlertEvent::Kind kind,
                               WallMillis at, BytesView reason, bool is_late = false);

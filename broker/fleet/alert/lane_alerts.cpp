@@ -243,6 +243,7 @@ void LaneAlerts::store(LaneState& lane, BytesView device, WatchDraft draft, Unit
     rows.store(*draft.backlog, unit);
   }
   rows.store(draft.watch, unit);
+  repeat_present_states(definitions(), device, draft.watch);
   for (const AlertEvent& event : draft.watch.events) emit(lane, event, event.device, unit);
   if (!is_enabled()) return;
   // The first definition can be deleted again before a tick has seen it. The lane needs a scan
@@ -269,8 +270,9 @@ void LaneAlerts::emit(LaneState& lane, const AlertEvent& event, BytesView sender
   const bool is_trip = event.kind == AlertEvent::Kind::trip;
   const Bytes topic = event_topic(is_trip ? "trips" : "alerts", event.device + '/' + event.name);
   const bool has_times = context_.settings.cluster.supports(Feature::measurement_times);
+  const Bytes payload = is_trip ? present_trip(event.json, settings.behaviour) : event.json;
   const storage::MessageRef message =
-      make_device_event(publisher_, sender, topic, event.json, {0, 0, context_.wall},
+      make_device_event(publisher_, sender, topic, payload, {0, 0, context_.wall},
                         has_times ? event.measured.as_property() : Bytes{});
   const Bytes& stream = is_trip ? settings.streams.trips : settings.streams.alerts;
   if (!stream.empty()) streams_.append_event(lane, stream, message, unit);
@@ -457,7 +459,7 @@ Bytes LaneAlerts::end_trip(BytesView device, BytesView trip, std::uint64_t reque
   Bytes record;
   if (draft.watch.find_trip(trip) != nullptr) {
     broker::end_trip(draft.watch, trip, device, TripEnd::requested, false);
-    record = draft.watch.events.back().json;
+    record = present_trip(draft.watch.events.back().json, context_.settings.fleet.behaviour);
   }
   store(lane, device, std::move(draft), unit);
   if (unit.empty()) {

@@ -6,7 +6,9 @@
 
 #include "broker/fleet/device/fix_filter.hpp"
 #include "broker/text/json/json_object_writer.hpp"
+#include "broker/text/json/json_scan.hpp"
 #include "broker/text/json/number_text.hpp"
+#include "storage/base/behaviour_table.hpp"
 
 namespace naru::broker {
 namespace {
@@ -326,6 +328,17 @@ Bytes open_trip_json(const OpenTrip& trip, BytesView device) {
   json.raw("position", trip_place_json(trip.last));
   write_trip_measures(trip, json);
   return json.finish();
+}
+
+Bytes present_trip(BytesView json, Behaviour behaviour) {
+  static const std::array paths = {JsonPath{Bytes{"distance_m"}}};
+  std::array<JsonSpan, 1> found;
+  Bytes shown{json};
+  if (!applies(behaviour, Difference::null_distance) && scan_json(json, paths, found) &&
+      found[0].kind == JsonSpan::Kind::null)
+    shown.replace(static_cast<std::size_t>(found[0].raw.data() - json.data()), found[0].raw.size(),
+                  "0");
+  return shown;
 }
 
 void end_trip(DeviceWatch& watch, BytesView name, BytesView device, TripEnd reason, bool is_late,

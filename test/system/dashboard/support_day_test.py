@@ -38,6 +38,17 @@ def site(start_broker, tmp_path):
     return node
 
 
+def test_a_trip_without_positions_shows_no_distance(site, open_tab):
+    report(site, "van", speed=30)
+    tab = open_tab(site).log_in("commander")
+    tab.go("fleet/van")
+    expect(tab.card("Open trips").get_by_role("cell").nth(2)).to_have_text("\N{EN DASH}")
+    tab.button("End trip").click()
+    tab.confirm("End trip")
+    expect(tab.card("Trips")).to_contain_text("requested")
+    expect(tab.card("Trips").get_by_role("cell").nth(3)).to_have_text("\N{EN DASH}")
+
+
 def test_a_car_is_found_and_named_by_its_plate(site, open_tab):
     tab = open_tab(site).log_in("viewer")
     page = tab.go("fleet")

@@ -112,7 +112,7 @@ def recorded(events, trips):
     """Returns what results() does, and fails on a trip with a later rental's tag."""
     def changes(is_late):
         return [(each["at"], each["event"], each["alert"])
-                for each in events if each.get("late", False) == is_late]
+                for each in events if each.get("late", False) == is_late and "repeat" not in each]
 
     def measures(is_late):
         return [(each["started_at"], each["ended_at"], each["reason"], each["top_speed"],
@@ -133,6 +133,11 @@ def compare(node, expected, drives, zones):
     for car, found in read().items():
         sooner = (results(drives[car], zones, delay) for delay in range(LEG_SAMPLES_MAX))
         assert found == expected[car] or found in sooner, car
+    for car, events in by_device(node, "alerts").items():
+        last = {each["alert"]: each["event"] for each in events}
+        listed = node.get(f"/v1/open-alerts?device={car}")["alerts"]
+        assert {name for name in last if last[name] == "raised"} == {
+            each["alert"] for each in listed}, car
 
 
 def define_trip(nodes, **changes):

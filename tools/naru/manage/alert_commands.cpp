@@ -53,7 +53,7 @@ Outcome list_open_trips(ControlClient& broker, bool json, const AlertOptions& op
                      {{"DEVICE", "device"},
                       {"TRIP", "trip"},
                       {"STARTED", "started_at"},
-                      {"METRES", "distance_m"},
+                      {"METRES", "distance_m", distance_cell},
                       {"TAGS", "tags"}},
                      json);
 }
@@ -110,6 +110,12 @@ Outcome try_alert(ControlClient& broker, bool json, const AlertOptions& options)
 }
 
 }  // namespace
+
+std::string distance_cell(const Json& trip, std::string_view path) {
+  // A trip of release 0.3.0 has no `distance_source`.
+  const bool is_unknown = trip.contains("distance_source") && trip.at("distance_source").is_null();
+  return is_unknown && output_shape(false) == Shape::aligned ? "-" : member_cell(trip, path);
+}
 
 void add_alert_operations(CLI::App& group, Invocation& invocation) {
   const auto options = std::make_shared<AlertOptions>();

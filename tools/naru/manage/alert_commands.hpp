@@ -23,6 +23,9 @@ inline constexpr AlertFlag alert_flags[] = {
     {"each_feature", "With in_zone(): true raises it anew in each named feature"},
     {"match", "Pattern of device ids, such as 'van-*'"}};
 
+// The cell of a trip's distance. A person sees "-" if that is unknown; a script gets the field.
+std::string distance_cell(const Json& trip, std::string_view path);
+
 void add_alert_operations(CLI::App& group, Invocation& invocation);
 void add_trip_operations(CLI::App& group, Invocation& invocation);
 

@@ -312,6 +312,8 @@ export interface Trip {
   started_at: number;
   ended_at: number;
   distance_m: number | null;
+  /** Null if the distance is unknown. A trip of release 0.3.0 lacks it. */
+  distance_source?: string | null;
   top_speed: number | null;
   reason?: string;
   tags?: JsonObject;

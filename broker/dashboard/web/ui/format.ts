@@ -118,8 +118,8 @@ export function moment(at: number): string {
   return at < 2.5e14 ? `${localTime(at).replace("T", " ")} ${zoneAt(at)}` : String(at);
 }
 
-export function distance(metres: number | null): string {
-  if (metres === null) return "–";
+export function distance(metres: number | null, source?: string | null): string {
+  if (metres === null || source === null) return "–";
   return metres < 1000 ? `${Math.round(metres)} m` : `${number(metres / 1000)} km`;
 }
 

@@ -66,7 +66,7 @@ export function Trips(props: {
           </p>
         </td>
         <td class="number">{duration((trip.ended_at - trip.started_at) / 1000)}</td>
-        <td class="number">{distance(trip.distance_m)}</td>
+        <td class="number">{distance(trip.distance_m, trip.distance_source)}</td>
         <td class="number">{trip.top_speed === null ? "–" : number(trip.top_speed)}</td>
       </tr>
     );

@@ -25,11 +25,11 @@ export function OpenTrips({ id }: { id: string }): VNode | null {
   return (
     <Card title="Open trips" flush>
       <Table wraps columns={["Trip", "Start", "Distance", "Tags", "Actions>"]}>
-        {data.trips.map(({ trip, started_at, distance_m, tags }) => (
+        {data.trips.map(({ trip, started_at, distance_m, distance_source, tags }) => (
           <tr key={`${trip}/${started_at}`}>
             <td>{trip}</td>
             <td>{moment(started_at)}</td>
-            <td>{distance(distance_m)}</td>
+            <td>{distance(distance_m, distance_source)}</td>
             <td class="text">{tags && readings(tags)}</td>
             <td class="number">
               {may("endTrip") && (
