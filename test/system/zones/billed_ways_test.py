@@ -313,6 +313,19 @@ def test_old_samples_do_not_split_a_trip_that_a_tag_has_begun(car, earlier, metr
     assert (trip["distance_m"], trip["tags"]) == (150, {"rental": "B"})
 
 
+def test_an_earlier_gap_gives_a_split_trip_no_top_speed(car):
+    car.send(car.park(3) + car.go(3, 400))
+    first = car.go(10)
+    car.send(car.go(3))
+    stop = car.park(35)
+    car.send(car.park(1) + car.go(4))
+    last = car.go(10)
+    car.upload(car.go(1) + stop)
+    car.upload(first + last)
+    car.expect_trips(3150, 2250)
+    assert car.listed("trips", "top_speed") == [144, 54]
+
+
 def test_a_late_stop_keeps_a_lower_top_speed_after_it(car):
     car.send(car.park(3) + car.go(3, 400))
     late = car.park(35) + car.go(3)
@@ -355,6 +368,34 @@ def drive_with_gaps(car, choices):
     return samples
 
 
+def faults_of_trips(answer, samples):
+    """Only the samples within the span of `left_out` may be missing from the trips."""
+
+    def within(start, end, candidates):
+        return [each for each in candidates if start <= each["ts"] * 1000 <= end]
+
+    def metres(steps):
+        return sum(each["speed"] * 100 / 36 for each in steps)
+
+    span = answer.get("left_out", {"from": 0, "to": 0})
+    excused = within(span["from"], span["to"], samples)
+    trips = sorted(answer["trips"], key=lambda each: each["started_at"])
+    lacking = metres(samples) - sum(each["distance_m"] for each in trips)
+    if not -5 <= lacking <= metres(excused) + 5:
+        yield f"{lacking} metres are lacking"
+    if any(a["ended_at"] > b["started_at"] for a, b in itertools.pairwise(trips)):
+        yield "trips overlap"
+    in_trips = []
+    for trip in trips:
+        own = within(trip["started_at"], trip["ended_at"], samples)
+        in_trips += own
+        least = max((each["speed"] for each in own if each not in excused), default=0)
+        if trip["top_speed"] not in [each["speed"] for each in own if each["speed"] >= least]:
+            yield "wrong top speed"
+    if any(each["speed"] and each not in in_trips + excused for each in samples):
+        yield "a movement is in no trip"
+
+
 @pytest.mark.parametrize("trip", [DRIVE, BY_ODOMETER], ids=["fixes", "odometer"])
 @pytest.mark.parametrize("seeds", [15, pytest.param(150, marks=pytest.mark.long)])
 def test_each_metre_of_a_seeded_drive_counts_once_or_is_left_out(car, trip, seeds):
@@ -365,16 +406,7 @@ def test_each_metre_of_a_seeded_drive_counts_once_or_is_left_out(car, trip, seed
         samples = drive_with_gaps(car, random.Random(seed))
         car.send(car.park(8))
         answer = car.node.get(f"/v1/devices/{car.name}/trips")
-        trips = sorted(answer["trips"], key=lambda each: each["started_at"])
-        excess = sum(each["distance_m"] for each in trips) - car.driven
-        if excess > 5 or (excess < -5 and "left_out" not in answer):
-            wrong.append((seed, "metres", excess))
-        if any(a["ended_at"] > b["started_at"] for a, b in itertools.pairwise(trips)):
-            wrong.append((seed, "overlap"))
-        for each in [] if "left_out" in answer else trips:
-            own = [s for s in samples if each["started_at"] <= s["ts"] * 1000 <= each["ended_at"]]
-            if each["top_speed"] != max(s["speed"] for s in own):
-                wrong.append((seed, "top speed"))
+        wrong += [(seed, fault) for fault in faults_of_trips(answer, samples)]
     assert not wrong
 
 
