@@ -50,13 +50,16 @@ void BehaviourKeeper::use_option(std::optional<Behaviour> option) {
   if (std::exchange(option_, option) != option) held_by_.clear();
 }
 
-bool BehaviourKeeper::use_records(const storage::Definitions& records) {
+Behaviour BehaviourKeeper::use_records(const storage::Definitions& records) {
   const std::lock_guard lock{mutex_};
   recorded_ = storage::find_behaviour(records);
-  if (!recorded_ || *recorded_ == in_force_) return false;
-  in_force_ = *recorded_;
+  return recorded_.value_or(in_force_);
+}
+
+void BehaviourKeeper::on_applied(Behaviour behaviour) {
+  const std::lock_guard lock{mutex_};
+  if (std::exchange(in_force_, behaviour) == behaviour) return;
   log(Severity::notice, "behaviour_changed", {{"behaviour", name_of(in_force_)}});
-  return true;
 }
 
 storage::Definitions BehaviourKeeper::add_to(storage::Definitions stored,

@@ -31,8 +31,10 @@ class BehaviourKeeper {
   void use_mirror(RecordMirror& mirror) { mirror_ = &mirror; }
 
   void use_option(std::optional<Behaviour> option);
-  // Returns true if the behaviour has changed. If the record is missing, the behaviour stays.
-  bool use_records(const storage::Definitions& records);
+  // Returns the behaviour that the node must follow. If the record is missing, it stays as it is.
+  Behaviour use_records(const storage::Definitions& records);
+  // Call it once the rules and alerts follow that behaviour. Only then does the status show it.
+  void on_applied(Behaviour behaviour);
   // Adds the behaviour to what the node stores for its next start, unless `format` implies it.
   storage::Definitions add_to(storage::Definitions stored, FormatVersion format) const;
 

@@ -25,7 +25,7 @@ Result<void> Reloader::start(const storage::StoredDefinitions& stored, bool is_r
     targets_.rules.set_wait(can_serve_alone ? RuleBook::Wait::briefly
                                             : RuleBook::Wait::until_loaded);
   }
-  use_behaviour();
+  use_behaviour(targets_.membership.behaviour->in_force());
   definitions_.use_records(stored.definitions, in_force_);
   use_alerts(false);
   auto rules = targets_.rules.prepare(merged());
@@ -56,8 +56,9 @@ storage::Batch Reloader::use_definitions(const storage::Definitions& records,
   const std::lock_guard lock{mutex_};
   targets_.sinks.use_pauses(records);
   DefinitionBook::Changes changes = definitions_.use_records(records, in_force_);
-  if (targets_.membership.behaviour->use_records(records)) {
-    use_behaviour();
+  const Behaviour behaviour = targets_.membership.behaviour->use_records(records);
+  if (behaviour != in_force_.behaviour) {
+    use_behaviour(behaviour);
     changes.has_config = true;
   }
   review_connections(targets_.gate.use_definitions(definitions_.stored()));
@@ -74,6 +75,7 @@ storage::Batch Reloader::use_definitions(const storage::Definitions& records,
       log(Severity::warning, "definition_conflict", {{"text", problem}});
   }
   definitions_.publish_problems(targets_.gate.definition_problems());
+  targets_.membership.behaviour->on_applied(behaviour);
   targets_.sinks.end_wait();
   if (targets_.rules.end_wait(RuleBook::Wait::until_loaded)) distribute(targets_.rules.snapshot());
   return update_stored(version);
@@ -84,8 +86,8 @@ storage::Batch Reloader::update_stored(FormatVersion version) {
                         version);
 }
 
-void Reloader::use_behaviour() {
-  in_force_.behaviour = targets_.membership.behaviour->in_force();
+void Reloader::use_behaviour(Behaviour behaviour) {
+  in_force_.behaviour = behaviour;
   definitions_.use(definitions_.merge_with(in_force_));
 }
 

@@ -76,8 +76,7 @@ class Reloader {
  private:
   // Returns the configuration in force. REQUIRES: mutex_ is held.
   const Config& merged() const { return definitions_.merged().config; }
-  // Merges the configuration anew, with the behaviour in force.
-  void use_behaviour();
+  void use_behaviour(Behaviour behaviour);  // Merges the configuration anew.
   void use_alerts(bool is_confirmed);
   void review_connections(AccessChanges::Affected affected) const;
   ReloadOutcome read_and_apply();

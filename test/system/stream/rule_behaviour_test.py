@@ -72,8 +72,6 @@ def test_rules_follow_a_change_of_behaviour(sections, start_broker, join):
         broker.config_file.write_text(text.replace(old, f"behaviour {behaviour}"))
         assert run_naru(broker, "config", "reload").returncode == 0
         wait_until(lambda wanted=behaviour: broker.status()["behaviour"] == wanted, 30, behaviour)
-        # The status changes first. A reload waits until the rules have changed too.
-        assert run_naru(broker, "config", "reload").returncode == 0
         for topic in "file", "defined":
             car = topic + behaviour
             assert state_after_two_signals(broker, join(broker, client_id=car), car, topic) == state
