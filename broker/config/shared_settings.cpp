@@ -78,7 +78,9 @@ void add_alerting(const Config& config, std::map<std::string, std::string>& dige
   for (const AlertConfig& alert : config.alerts) {
     digests["alert " + alert.name] = section_digest(alert, alert_options());
   }
-  for (const TripConfig& trip : config.trips) {
+  for (TripConfig trip : config.trips) {
+    // The digest of 0.4.0 omits this value. Another digest would turn a mixed cluster red.
+    if (trip.silent == std::chrono::minutes{15}) trip.silent.reset();
     digests["trip " + trip.name] = section_digest(trip, trip_options());
   }
   std::set<std::string> zones;

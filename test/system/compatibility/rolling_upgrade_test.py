@@ -5,7 +5,7 @@ The stage `upgrade` builds the narud of these releases from the repository's his
 import contextlib
 
 import pytest
-from cluster_actions import await_format, names_on, naru
+from cluster_actions import await_behaviour, await_format, names_on, naru
 from command_devices import send_command
 from feature_fixture import start, stopped_nodes
 from feature_items import (
@@ -27,8 +27,9 @@ from replicated_cluster import await_settled, await_leaders, await_upgradable, w
 from store_fixture import DAY, connect
 
 # The highest format version of each replicated release, and a guard that needs the next version.
-FORMATS = {"2269cbe4": 2, "2790be1f": 3}
+FORMATS = {"2269cbe4": 2, "2790be1f": 3, "a3f06db6": 4}
 NEWER_GUARDS = {2: WAITING_GUARD, 3: {**WAITING_GUARD, "for_s": 60}}
+KEPT_BEHAVIOURS = {2: "0.3", 3: "0.3", 4: "0.4"}
 
 
 def released_narud(release):
@@ -63,6 +64,7 @@ def test_nothing_is_lost_from_the_release_to_a_replicated_cluster(servers, join,
         await_upgradable(nodes)
         assert "the cluster is replicated" in naru(nodes[1], "cluster", "upgrade")
         await_settled(nodes)
+        await_behaviour(await_format(nodes), "0.3")
         travellers.go_on()
         wipe(nodes[0])
         travellers.go_on()
@@ -118,6 +120,9 @@ class RollingCluster:
         for node in self.nodes:
             if node.binary == narud_binary():
                 assert node.status()["format_version"] == self.version
+                assert node.status()["behaviour"] == KEPT_BEHAVIOURS[self.version]
+                if self.version not in NEWER_GUARDS:
+                    continue
                 # Its leader is the last node to be upgraded.
                 path = f"/v1/devices/{names_on(self.nodes[-1], 'bus')[0]}/commands"
                 command = {"name": "stop", "guard": NEWER_GUARDS[self.version]}
@@ -145,6 +150,7 @@ def test_an_upgrade_is_held_back_undone_and_then_completed(rolling, join):
         rolling.check_format_is_old()  # One released member is enough to hold the version.
         rolling.replace(node, narud_binary())
     await_format(nodes)
+    await_behaviour(nodes, KEPT_BEHAVIOURS[rolling.version])
     if rolling.version < 3:
         write_guards(first)
     rolling.travellers.go_on()
@@ -169,3 +175,33 @@ def test_an_upgrade_is_held_back_undone_and_then_completed(rolling, join):
         use_guards(first, join)
     else:
         use_fleet(first, rolling.ca, rolling.hook, join)
+
+
+@pytest.mark.parametrize("release", FORMATS)
+def test_the_behaviour_changes_with_the_last_member_and_the_way_back_stays_open(release, found):
+    version = FORMATS[release]
+    # A mixed cluster must stay green with an option that had a default in the earlier release.
+    trip = "trip drive\nbegin speed > 5\nsilent 15m\n" if version >= 4 else ""
+    cluster = Cluster(3, sections=trip)
+    nodes = cluster.nodes
+    for node in nodes:
+        node.binary = released_narud(release)
+    await_released_cluster(found(cluster).nodes)
+    if version >= 3:
+        await_format(nodes, version)
+
+    def replace(node, binary, settings):
+        assert node.terminate() == 0
+        node.binary, node.settings = binary, settings
+        node.start()
+        await_released_cluster(nodes)
+
+    for node in nodes:
+        replace(node, narud_binary(), f"max_format_version {version}\nbehaviour 0.5")
+        if node is not nodes[-1]:
+            wait_until(lambda node=node: "no effect yet" in str(node.status()["warnings"]), 30)
+            assert node.status()["behaviour"] == KEPT_BEHAVIOURS[version]
+    await_behaviour(nodes, "0.5")
+    for node in nodes:
+        replace(node, released_narud(release), "")
+    assert nodes[0].api("PUT", "/v1/streams/after", {})[0] == 201
