@@ -22,6 +22,7 @@ namespace naru {
 enum class Difference : std::uint8_t {
   null_value_in_alerts,  // A reported null makes `door = 'open'` false, instead of unknown.
   null_value_in_trips,   // The same in the conditions of a trip.
+  null_suspends_for,     // Time with a null condition does not count towards an alert's `for`.
   if_null_removes,       // In a state rule, a null from if() removes the field's old value.
   tag_counts_at_once,    // A tag counts from the time of its change, instead of the next report.
   edit_keeps_alert,      // An open alert outlasts an edit unless the new conditions clear it.
@@ -48,6 +49,7 @@ inline constexpr auto behaviour_table = [] {
   return std::to_array<DifferenceRow>({
       {Difference::null_value_in_alerts, release_0_4, release_0_4},
       {Difference::null_value_in_trips, release_0_4, newest_behaviour},
+      {Difference::null_suspends_for, release_0_4, newest_behaviour},
       {Difference::if_null_removes, release_0_4, newest_behaviour},
       {Difference::tag_counts_at_once, release_0_4, newest_behaviour},
       {Difference::edit_keeps_alert, release_0_4, newest_behaviour},

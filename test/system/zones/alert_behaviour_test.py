@@ -107,6 +107,16 @@ def test_a_reported_null_is_a_value_for_alerts_only_in_0_4(start_site, behaviour
         assert trial["events"] == [each for each in site.listed("events") if each["alert"] == name]
 
 
+@each_behaviour
+def test_time_with_a_null_condition_counts_towards_for_only_in_0_3(start_site, behaviour):
+    site = start_site(behaviour)
+    site.change("PUT", "alerts/warm", {"when": "celsius > 8", "for": "10m"})
+    for minute, celsius in (0, 12), (1, "unknown"), (30, 12), (31, 4):
+        site.report(minute, celsius=celsius)
+    events = [each["event"] for each in site.listed("events")]
+    assert events == (["raised", "cleared"] if behaviour == "0.3" else [])
+
+
 def test_a_field_that_becomes_transient_counts_for_an_unchanged_alert(start_site):
     site = start_site()
     site.change("PUT", "alerts/crash", {"when": "event.kind = 'crash'"})
