@@ -53,7 +53,7 @@ stage_tidy() {
   tools/tidy && tools/check_markdown.py && test/spec/conformance.py &&
     test/spec/planted_deviations.py --check &&
     run_pytest 0 test/tidy_test.py test/check_markdown_test.py test/lint_test.py test/spec \
-      test/reading_order_test.py test/compiler_cache_test.py
+      test/reading_order_test.py test/compiler_cache_test.py test/released_tests_test.py
 }
 
 stage_format() {
@@ -235,7 +235,12 @@ build_released() {
 
 stage_upgrade() {
   needs $RELEASE/narud && build_released 2e6de90 && build_released 2269cbe4 &&
-    build_released 2790be1f && run_pytest 0 $UPGRADE --timeout 600
+    build_released 2790be1f && build_released a3f06db6 && run_pytest 0 $UPGRADE --timeout 600
+}
+
+stage_releases() {
+  needs $RELEASE/narud $RELEASE/naru &&
+    run_counting test/runner/released_tests.py --workers "$WORKERS"
 }
 
 # The same faults as on a machine that permits no network namespaces. The proxy runs in the test's

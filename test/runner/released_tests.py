@@ -1,0 +1,170 @@
+#!/usr/bin/python3
+"""Run the system tests of earlier releases, unchanged, against the programs in build/release.
+
+    test/runner/released_tests.py [--workers N] [--release 0.4.0]... [PATH...]
+
+Each release's tests come from git history, and run with that release's `behaviour`. A test may fail
+only if excused_tests.txt lists it, and a listed test must fail. With paths, such as
+test/system/mqtt, only those tests run and are judged. The last line is "N passed, M failed".
+"""
+
+import argparse
+import collections
+import dataclasses
+import os
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+from xml.etree import ElementTree
+
+ROOT = Path(__file__).resolve().parents[2]
+EXCUSED_PATH = Path(__file__).with_name("excused_tests.txt")
+COMMITS = {"0.3.0": "2790be1f", "0.4.0": "a3f06db6"}
+REASONS = ("corrected", "wording", "internals")
+
+# These build or test the release's own files instead of today's programs, drive the pages of the
+# dashboard, which no program relies on, or have long groups of their own.
+LEFT_OUT = ("deploy", "containers", "dashboard", "whole_fleet", "cluster/66_faults_test.py",
+            "cluster/replicated_faults_test.py", "compatibility/rolling_upgrade_test.py")
+KAFKA = "test/system/kafka"
+# A release's helpers wait until the format version has risen to the newest one that they know. The
+# only edit of its files puts today's version there: the file, and the text before the number.
+HARNESS = "test/system/harness/cluster_actions.py"
+NEWEST_FORMAT_PLACES = {
+    "0.3.0": [(HARNESS, "def await_format(nodes, version="),
+              ("test/system/compatibility/format_3_fixture.py", '["format_version"] == ')],
+    "0.4.0": [(HARNESS, "LATEST_FORMAT = ")],
+}
+
+
+@dataclasses.dataclass(frozen=True)
+class Excuse:
+    """`test` is FILE::FUNCTION for all variants of a test, or has the [id] of one."""
+
+    release: str
+    test: str
+    reason: str
+
+    def covers(self, test: str) -> bool:
+        return self.test in (test, test.partition("[")[0])
+
+
+def parse_excuses(text: str) -> list[Excuse]:
+    """Reads blocks of a line `REASON: explanation` and indented lines `RELEASE,... TEST`."""
+    excuses: list[Excuse] = []
+    reason = ""
+    for number, line in enumerate(text.splitlines(), 1):
+        if not line.strip() or line.startswith("#"):
+            continue
+        if heading := re.fullmatch(rf"({'|'.join(REASONS)}): \S.*", line):
+            reason = heading[1]
+            continue
+        entry = re.fullmatch(r" +(\S+) +(\w+\.py::.+)", line)
+        if not (reason and entry and COMMITS.keys() >= set(entry[1].split(","))):
+            raise ValueError(f"{EXCUSED_PATH.name}:{number}: expected a reason or a test: {line}")
+        excuses += [Excuse(release, entry[2], reason) for release in entry[1].split(",")]
+    return excuses
+
+
+def read_outcomes(report: Path) -> dict[str, str]:
+    """Returns "passed", "failed" or "skipped" for each FILE::TEST of a JUnit report."""
+    outcomes: dict[str, str] = {}
+    for case in ElementTree.parse(report).iter("testcase"):
+        file = Path(case.get("file", "")).name
+        name = re.sub(r"@[\w-]+$", "", case.get("name", ""))  # pytest-xdist appends the group.
+        tags = {child.tag for child in case}
+        test = f"{file}::{name}"
+        if tags & {"failure", "error"}:
+            outcomes[test] = "failed"
+        else:
+            outcomes.setdefault(test, "skipped" if "skipped" in tags else "passed")
+    return outcomes
+
+
+def find_faults(outcomes: dict[str, str], excuses: list[Excuse], is_whole: bool) -> Iterator[str]:
+    """`is_whole` is set if all tests were selected, so that each excuse must have its test."""
+    for test, outcome in sorted(outcomes.items()):
+        is_excused = any(each.covers(test) for each in excuses)
+        if outcome != ("failed" if is_excused else "passed"):
+            yield f"{test} {outcome}, and is {'' if is_excused else 'not '}excused"
+    for excuse in excuses:
+        if is_whole and not any(map(excuse.covers, outcomes)):
+            yield f"{excuse.test} is excused, and did not run"
+
+
+def use_newest_format(release: str, tree: Path) -> None:
+    (newest,) = re.findall(r"LATEST_FORMAT = (\d+)", (ROOT / HARNESS).read_text())
+    for file, text in NEWEST_FORMAT_PLACES[release]:
+        before, after = re.split(re.escape(text) + r"\d+", (tree / file).read_text())
+        (tree / file).write_text(before + text + newest + after)
+
+
+def unpack(release: str) -> Path:
+    """Returns the release's source, whose build/ has today's programs and installed packages."""
+    tree = ROOT / "build" / "releases" / release
+    shutil.rmtree(tree, ignore_errors=True)
+    (tree / "build" / "release").mkdir(parents=True)
+    archive = subprocess.check_output(["git", "archive", COMMITS[release]], cwd=ROOT)
+    subprocess.run(["tar", "-x", "-C", tree], input=archive, check=True)
+    use_newest_format(release, tree)
+    for each in [*(ROOT / "build").iterdir(), ROOT / "build" / "release" / "bin"]:
+        if each.name not in ("release", "releases"):
+            (tree / each.relative_to(ROOT)).symlink_to(each)
+    return tree
+
+
+def run_tests(release: str, workers: int, paths: list[str]) -> dict[str, str]:
+    tree = unpack(release)
+    others = [f"--ignore=test/system/{each}" for each in LEFT_OUT] + [f"--ignore={KAFKA}"]
+    selections = [["-n", str(workers), "-m", "not (flood or long)",
+                   *(paths or ["test/system", *others])]]
+    if not paths:
+        selections.append(["-m", "smoke", KAFKA])  # These share one Kafka, which some of them stop.
+    environment = {**os.environ, "NARU_BEHAVIOUR": release.rpartition(".")[0],
+                   "NARU_BIN": str(ROOT / "build" / "release" / "bin"), "NARU_TEST_MODE": "gate"}
+    outcomes: dict[str, str] = {}
+    for number, selection in enumerate(selections):
+        report = tree / f"report-{number}.xml"
+        command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "--tb=short",
+                   "--timeout=180", "--dist=loadgroup", "-o", "junit_family=xunit1",
+                   f"--junitxml={report}", *selection]
+        status = subprocess.run(command, cwd=tree, env=environment, check=False).returncode
+        if status not in (0, 1):  # 1 means that tests have failed.
+            sys.exit(f"pytest of {release} exited with status {status}")
+        outcomes |= read_outcomes(report)
+    return outcomes
+
+
+def count_reasons(outcomes: dict[str, str], excuses: Iterable[Excuse]) -> str:
+    counts = collections.Counter(
+        each.reason for each in excuses for test in outcomes if each.covers(test))
+    return ", ".join(f"{counts[reason]} {reason}" for reason in REASONS)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--workers", type=int, default=4)
+    parser.add_argument("--release", action="append", choices=COMMITS)
+    parser.add_argument("paths", nargs="*")
+    arguments = parser.parse_args()
+    all_excuses = parse_excuses(EXCUSED_PATH.read_text(encoding="utf-8"))
+    lines: list[str] = []
+    passed = failed = 0
+    for release in arguments.release or COMMITS:
+        outcomes = run_tests(release, arguments.workers, arguments.paths)
+        excuses = [each for each in all_excuses if each.release == release]
+        faults = list(find_faults(outcomes, excuses, not arguments.paths))
+        lines += [f"{release}: {each}" for each in faults]
+        lines.append(f"{release}: {len(outcomes)} ran; excused: {count_reasons(outcomes, excuses)}")
+        passed += list(outcomes.values()).count("passed")
+        failed += len(faults)
+    print(*lines, f"{passed} passed, {failed} failed", sep="\n")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
