@@ -22,20 +22,20 @@ Result<void> needs_of_filter(const HttpRequest& request, FormatVersion version) 
   const auto filter = parse_device_filter(request.target);
   if (!filter || filter->selects_all()) return {};
   const bool is_search = !filter->part.empty() || !filter->near.empty();
-  return require_feature(version, is_search ? Feature::device_search : Feature::device_filters);
+  return require_feature(version, is_search ? feature::device_search : feature::device_filters);
 }
 
 Result<void> needs_of_positions(const HttpRequest& request, FormatVersion version) {
   const auto filter = parse_device_filter(request.target);
   if (!filter || filter->selects_all()) return {};
-  return require_feature(version, Feature::device_search);
+  return require_feature(version, feature::device_search);
 }
 
 Result<void> needs_of_token(const HttpRequest& request, FormatVersion version) {
   const auto token = parse_token_request(request.body, 0);
   if (!token || (!token->times && token->commands.empty())) return {};
   return require_feature(version,
-                         token->times ? Feature::token_time_range : Feature::command_tokens);
+                         token->times ? feature::token_time_range : feature::command_tokens);
 }
 
 Result<void> needs_of_expressions(const HttpRequest& request, FormatVersion version) {
@@ -50,20 +50,20 @@ Result<void> needs_of_watch(const HttpRequest& request, FormatVersion version) {
   const Json options = parse_json(request.body).value_or(Json{});
   // A trip's `silent` has an effect at version 3, but a node of that release cannot parse it.
   if (request.path[1] == "trips" && options.contains("silent"))
-    return require_feature(version, Feature::watch_details, "silent");
+    return require_feature(version, feature::watch_details, "silent");
   return check_watch_format(request.path[2], options, version);
 }
 
 Result<void> needs_of_zone(const HttpRequest& request, FormatVersion version) {
   const bool is_packed = request.body.size() > zone_record_bytes_max ||
                          parse_json_except_shapes(request.body).value_or(Json{}).contains("packed");
-  const auto fits = require_feature(version, is_packed ? Feature::packed_zones : Feature::alerts);
+  const auto fits = require_feature(version, is_packed ? feature::packed_zones : feature::alerts);
   return fits ? check_zone_format(request.body, version) : fits;
 }
 
 Result<void> needs_of_open_alerts(const HttpRequest& request, FormatVersion version) {
   if (!request.query.contains("sort") && !request.query.contains("acknowledged")) return {};
-  return require_feature(version, Feature::alert_inbox);
+  return require_feature(version, feature::alert_inbox);
 }
 
 Result<void> needs_of_command(const HttpRequest& request, FormatVersion version) {
@@ -76,7 +76,7 @@ Result<void> needs_of_campaign(const HttpRequest& request, FormatVersion version
   if (!campaign) return {};
   const auto where = StateCondition::parse(campaign->plan.where);
   if (where && (where->fields().reads_tags() || where->fields().reads_position())) {
-    if (auto fits = require_feature(version, Feature::device_filters); !fits) return fits;
+    if (auto fits = require_feature(version, feature::device_filters); !fits) return fits;
   }
   if (auto fits = check_expression_format(campaign->plan.where, version); !fits) return fits;
   return check_format(parse_command(campaign->plan.command).value(), version);

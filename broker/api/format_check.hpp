@@ -11,7 +11,7 @@
 namespace naru::broker {
 
 // The values of RoutePolicy::feature. Each leaves a malformed request to its route.
-template <Feature feature>
+template <const Feature& feature>
 Result<void> needs(const HttpRequest& /*request*/, FormatVersion version) {
   return require_feature(version, feature);
 }
@@ -20,7 +20,7 @@ template <auto... checks>
 Result<void> needs_of_definition(const HttpRequest& request, FormatVersion version) {
   Result<void> fits;
   if (request.query.contains("if_version"))
-    fits = require_feature(version, Feature::definition_versions);
+    fits = require_feature(version, feature::definition_versions);
   ((fits = fits ? checks(request, version) : fits), ...);
   return fits;
 }

@@ -28,12 +28,12 @@ std::optional<Bytes> last_string_argument(BytesView text, BytesView function) {
 }  // namespace
 
 Result<void> check_expression_format(BytesView text, FormatVersion version) {
-  if (supports(version, Feature::time_zone_names)) return {};
+  if (supports(version, feature::time_zone_names)) return {};
   for (const BytesView function : {"hour", "weekday", "iso_time"}) {
     for (auto at = text.find(function); at != Bytes::npos; at = text.find(function, at + 1)) {
       const std::optional<Bytes> last = last_string_argument(text.substr(at), function);
       if (!last || parse_zone(*last) || !fault_of_last(function, &*last).empty()) continue;
-      return require_feature(version, Feature::time_zone_names,
+      return require_feature(version, feature::time_zone_names,
                              Bytes{function} + "() with '" + *last + "'");
     }
   }

@@ -39,10 +39,10 @@ Bytes version_3_feature_in(BytesView definition) {
 Result<void> check_rule_format(BytesView definition, FormatVersion version) {
   const auto options = parse_exact_json(definition, 2);
   if (options && (options->contains("each_key") || options->contains("transient")))
-    return require_feature(version, Feature::element_keys);
-  if (supports(version, Feature::rule_options)) return {};
+    return require_feature(version, feature::element_keys);
+  if (supports(version, feature::rule_options)) return {};
   const Bytes option = version_3_feature_in(definition);
-  return option.empty() ? Result<void>{} : require_feature(version, Feature::rule_options, option);
+  return option.empty() ? Result<void>{} : require_feature(version, feature::rule_options, option);
 }
 
 }  // namespace naru::broker

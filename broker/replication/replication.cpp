@@ -174,7 +174,7 @@ void Replication::propose(std::vector<LaneProposal> proposals) {
   PayloadPool& payloads = *parts_->logs.payloads;
   PayloadPool::Interned interned;
   std::optional<storage::Packing> packing;
-  if (directory_.supports(Feature::entry_batches))
+  if (directory_.supports(feature::entry_batches))
     packing = storage::packing_of(directory_.format_version);
   ProposalBatcher batcher{replicas_, outbox_, payloads, host().store_now(), packing};
   for (LaneProposal& each : proposals) {
@@ -219,7 +219,7 @@ bool Replication::tick() {
 void Replication::pump(bool starts_write) {
   parts_->context.packing = storage::packing_of(directory_.format_version);
   replicas_.compress_blocks(parts_->context.packing);
-  if (directory_.supports(Feature::entry_batches)) outbox_.enable_beats();
+  if (directory_.supports(feature::entry_batches)) outbox_.enable_beats();
   const std::vector<GroupId> touched = replicas_.flush();
   if (!touched.empty()) quiet_ticks_ = 0;
   std::vector<LaneCommit>& commits = parts_->context.commits;

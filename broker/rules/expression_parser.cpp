@@ -343,7 +343,7 @@ Expression::Node ExpressionParser::call(std::size_t begin) {
   if (called == "property" && is_text) fields_.ask_property(last->text);
   Node made = node(op, begin, std::move(arguments));
   made.function = function;
-  if (function != nullptr && function->feature == Feature::rule_options)
+  if (function != nullptr && function->feature == feature::rule_options)
     fields_.note_version_3_syntax(Bytes{called} + "()");
   if (needs_device && !fault_) {
     const Node& named = made.operands.front();

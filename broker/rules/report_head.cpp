@@ -61,7 +61,7 @@ ReportHead parse_released_text(BytesView text) {
 Bytes ReportHead::encode(BytesView rule, FormatVersion version) const {
   Bytes note{rule};
   note += ": ";
-  if (!supports(version, Feature::report_evidence)) return note + released_text(*this);
+  if (!supports(version, feature::report_evidence)) return note + released_text(*this);
   if (*this == usual_head) return note += usual_head_mark;
   note += typed_head_mark;
   encode_fields(*this, note);

@@ -20,7 +20,7 @@ struct ReportHead {
   // Append only.
   enum class Kind : std::uint8_t {
     sample,  // The payload is a JSON object.
-    batch,   // The payload is that of encode_batch(). Needs Feature::rule_options.
+    batch,   // The payload is that of encode_batch(). Needs feature::rule_options.
     lost,    // The rule could not take the report, so older values may be outdated.
   };
 
@@ -28,7 +28,7 @@ struct ReportHead {
   // Of a batch: that of the message, with the time of the oldest sample.
   Evidence evidence{};
 
-  // Returns the text of the note. Without Feature::report_evidence, it lacks `may_be_repeat`.
+  // Returns the text of the note. Without feature::report_evidence, it lacks `may_be_repeat`.
   Bytes encode(BytesView rule, FormatVersion version) const;
   // Reads the note of any format version. What it cannot read is a sample without evidence.
   static ReportHead decode(BytesView note_text);

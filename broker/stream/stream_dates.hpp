@@ -4,7 +4,7 @@
 // goes by it. The times are store times, so no setting of a clock expires a record.
 //
 // A leader stores a date before the first record that the last date does not cover. Below
-// Feature::stream_facts, each replica notes dates only in its memory.
+// feature::stream_facts, each replica notes dates only in its memory.
 //
 // A value; no IO. A date covers a minute, or a 2,048th of the lane's age if that is longer.
 #pragma once

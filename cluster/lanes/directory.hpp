@@ -159,10 +159,10 @@ struct Directory {
     versions(a);
     a(cluster, name, number, members, lanes);
     if (is_replicated()) a(roles, groups);
-    if (!supports(Feature::node_names)) return;
+    if (!supports(feature::node_names)) return;
     for (DirectoryMember& each : members) a(each.name);
     for (GroupPlan& each : groups) a(each.restart);
-    if (!supports(Feature::loss_times)) return;
+    if (!supports(feature::loss_times)) return;
     for (GroupPlan& each : groups) a(each.lost_at);
   }
   // Write and read the format version and the feature level.

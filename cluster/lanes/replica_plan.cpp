@@ -185,7 +185,7 @@ void abandon_member(Directory& directory, MemberNumber member, std::uint64_t now
 
 void note_loss(Directory& directory, GroupId group, std::uint64_t now) {
   std::uint64_t& lost_at = directory.groups[group].lost_at;
-  if (directory.supports(Feature::loss_times)) lost_at = std::max(lost_at + 1, now);
+  if (directory.supports(feature::loss_times)) lost_at = std::max(lost_at + 1, now);
 }
 
 bool may_lead(const Directory& directory, MemberNumber member) {

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <array>
 
+#include "storage/base/features_5.hpp"
+
 namespace naru {
 namespace {
 
@@ -24,8 +26,8 @@ std::optional<Behaviour> parse_behaviour(std::string_view name) {
 }
 
 Behaviour implied_behaviour(FormatVersion version) {
-  if (supports(version, Feature::implies_behaviour_0_5)) return Behaviour::release_0_5;
-  if (supports(version, Feature::implies_behaviour_0_4)) return Behaviour::release_0_4;
+  if (supports(version, feature::implies_behaviour_0_5)) return Behaviour::release_0_5;
+  if (supports(version, feature::implies_behaviour_0_4)) return Behaviour::release_0_4;
   return Behaviour::release_0_3;
 }
 

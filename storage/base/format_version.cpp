@@ -7,7 +7,7 @@ namespace naru {
 
 Result<void> require_feature(FormatVersion version, Feature feature, std::string_view subject) {
   if (supports(version, feature)) return {};
-  if (subject.empty()) subject = feature_table.at(static_cast<std::size_t>(feature)).subject;
+  if (subject.empty()) subject = feature.subject;
   return Error{Errc::refused, std::string{subject} + " needs format version " +
                                   std::to_string(version_of(feature)) + ", and the version is " +
                                   std::to_string(version) +

@@ -27,8 +27,8 @@ std::optional<Bytes> decompress_zstd(BytesView frame);
 enum class Packing : std::uint8_t { none = 1, lz4 = 2, zstd = 3 };
 
 constexpr Packing packing_of(FormatVersion version) {
-  if (supports(version, Feature::zstd_packs)) return Packing::zstd;
-  return supports(version, Feature::packed_logs) ? Packing::lz4 : Packing::none;
+  if (supports(version, feature::zstd_packs)) return Packing::zstd;
+  return supports(version, feature::packed_logs) ? Packing::lz4 : Packing::none;
 }
 
 Packing packing_of_row(BytesView value);

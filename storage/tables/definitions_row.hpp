@@ -3,7 +3,7 @@
 // Definitions are the users, ACL entries, streams, rules, sinks, alerts, trips and zones that were
 // made through the API. The record set has them. Each node also stores the last ones that it has
 // applied, in the family meta, so that it starts with them before it reaches the record set's
-// leader. With Feature::definition_rows each has a row of its own, whose value is its JSON.
+// leader. With feature::definition_rows each has a row of its own, whose value is its JSON.
 // Without the feature they are all in one DefinitionsRow.
 //
 // No IO. Values. A stored format.

@@ -23,7 +23,7 @@ inline constexpr char tail_block_tag = 't';  // A block's key is this and its nu
 
 class PackingStore final : public KvStore {
  public:
-  // With a `tail_bytes` of 0 it defers nothing. Any other value needs Feature::zstd_packs, and that
+  // With a `tail_bytes` of 0 it defers nothing. Any other value needs feature::zstd_packs, and that
   // no record is stored twice, as a lane's move does.
   explicit PackingStore(KvStore& inner, std::size_t tail_bytes = 0)
       : inner_(inner), tail_bytes_(tail_bytes) {}

@@ -81,7 +81,7 @@ struct TimeRun {
   }
 };
 // Precedes a StreamMarked, because a start does not read the marked records. Needs
-// Feature::stream_time_runs.
+// feature::stream_time_runs.
 struct TimeRunsPut {
   Bytes stream;
   std::vector<TimeRun> runs;
@@ -91,7 +91,7 @@ struct TimeRunsPut {
   }
 };
 // No record from `offset` up to the next date is appended after the store time `until`. A date is
-// committed with its first record. Needs Feature::stream_facts.
+// committed with its first record. Needs feature::stream_facts.
 struct StreamDated {
   Bytes stream;
   std::uint64_t offset = 0;
@@ -120,7 +120,7 @@ struct RecordSpan {
   }
 };
 
-// Precedes a StreamMarked, and covers at least the marked records. Needs Feature::stream_facts.
+// Precedes a StreamMarked, and covers at least the marked records. Needs feature::stream_facts.
 struct StreamSized {
   Bytes stream;
   std::vector<RecordSpan> spans;

@@ -41,7 +41,7 @@ void SimNode::send(std::uint16_t from, Place place, std::vector<Hop> hops, Insta
     if (known != peers_.losses[member]) return;
     for (Bytes& mail :
          encode_hops(place, own_store(now), hops,
-                     shards_[from]->settings().cluster.supports(Feature::joined_appends))) {
+                     shards_[from]->settings().cluster.supports(feature::joined_appends))) {
       away_.emplace_back(member, std::move(mail));
     }
     return;
@@ -203,7 +203,7 @@ void SimNode::tell_all(MemberNumber peer) {
     away_.emplace_back(peer, encode_mail(mail::Placed{directory}));
   }
   peers_.routes->begin_table(peer, 0);
-  if (replication_ && options_.file->directory.supports(Feature::lane_route_tables))
+  if (replication_ && options_.file->directory.supports(feature::lane_route_tables))
     peers_.routes->describe_table(peer);
   while (peers_.routes->send_step([](MemberNumber) { return true; })) {
   }

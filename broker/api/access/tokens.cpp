@@ -114,7 +114,7 @@ Answer revoke_token(Call call) {
   Answer changing = change_token(call, std::move(change), std::move(answer), 200);
   HttpResponse response = co_await std::move(changing);
   if (response.status != 200 || !token || token->role < Role::commander ||
-      !supports(call.control->format().version, Feature::command_senders)) {
+      !supports(call.control->format().version, feature::command_senders)) {
     co_return response;
   }
   answer = parse_json(response.body).value_or(Json::object());

@@ -78,10 +78,10 @@ std::optional<GeoBox> parse_bounding_box(BytesView bounds) {
 }  // namespace
 
 Result<void> check_watch_format(BytesView name, const Json& options, FormatVersion version) {
-  if (Result<void> fits = require_feature(version, Feature::alerts, name); !fits) return fits;
+  if (Result<void> fits = require_feature(version, feature::alerts, name); !fits) return fits;
   for (const char* const key : {"tags", "each_feature", "odometer"}) {
     if (options.contains(key))
-      return require_feature(version, Feature::watch_details, Bytes{name} + ": " + key);
+      return require_feature(version, feature::watch_details, Bytes{name} + ": " + key);
   }
   return {};
 }

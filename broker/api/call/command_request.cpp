@@ -74,14 +74,14 @@ NewCommand new_command(const CommandRequest& request, const CommandSender& sende
 Result<void> check_format(const CommandRequest& request, FormatVersion version) {
   if (!request.guard) return {};
   if (request.guard->for_s != 0) {
-    if (auto fits = require_feature(version, Feature::guard_duration); !fits) return fits;
+    if (auto fits = require_feature(version, feature::guard_duration); !fits) return fits;
   }
   if (auto fits = check_expression_format(request.guard->condition, version); !fits) return fits;
   const auto condition = StateCondition::parse(request.guard->condition);
   if (condition && (condition->fields().reads_position() || condition->fields().reads_tags())) {
-    if (auto fits = require_feature(version, Feature::zone_and_tag_guards); !fits) return fits;
+    if (auto fits = require_feature(version, feature::zone_and_tag_guards); !fits) return fits;
   }
-  return request.guard->waits ? require_feature(version, Feature::waiting_guards) : Result<void>{};
+  return request.guard->waits ? require_feature(version, feature::waiting_guards) : Result<void>{};
 }
 
 Result<void> check_device(BytesView device) {

@@ -47,14 +47,14 @@ RequestCaller caller_of(const HttpRequest& request) {
 
 CommandSender sender_of(const HttpRequest& request, FormatVersion version) {
   const CommandSender sender = caller_of(request).sender;
-  return supports(version, Feature::command_senders) ? sender
+  return supports(version, feature::command_senders) ? sender
                                                      : CommandSender{.ends_at = sender.ends_at};
 }
 
 std::uint64_t request_age(const HttpRequest& request, WallMillis now, FormatVersion version) {
   std::uint64_t age = age_on_this_node(request);
   const WallMillis arrived_at = caller_of(request).arrived_at;
-  if (arrived_at != 0 && arrived_at < now && supports(version, Feature::cluster_time))
+  if (arrived_at != 0 && arrived_at < now && supports(version, feature::cluster_time))
     age = std::max(age, now - arrived_at);
   return age - age % 1000;
 }
@@ -93,7 +93,7 @@ std::optional<HttpResponse> use_only_match(const std::vector<Bytes>& matches, By
 }
 
 bool may_have_sent_earlier(const HttpRequest& request, const CommandSender& stored) {
-  static_assert(version_of(Feature::token_time_range) >= version_of(Feature::command_senders));
+  static_assert(version_of(feature::token_time_range) >= version_of(feature::command_senders));
   return stored.name.empty() && !caller_of(request).has_time_range;
 }
 

@@ -26,7 +26,7 @@ struct RequestCaller {
 };
 
 RequestCaller caller_of(const HttpRequest& request);
-// Returns the sender to store with a new command or campaign. Below Feature::command_senders it has
+// Returns the sender to store with a new command or campaign. Below feature::command_senders it has
 // only the time at which the token ends.
 CommandSender sender_of(const HttpRequest& request, FormatVersion version);
 
@@ -47,7 +47,7 @@ bool finds_by_chosen_id(const HttpRequest& request);
 // `matches` has the stored ids of the objects whose chosen id is `id`. Replaces `id` if there is
 // one, and returns a refusal if there are several.
 std::optional<HttpResponse> use_only_match(const std::vector<Bytes>& matches, Bytes& id);
-// Below Feature::command_senders, an id got no suffix. Returns true if the caller may have created
+// Below feature::command_senders, an id got no suffix. Returns true if the caller may have created
 // an object with this stored sender then, so that the same request repeats it.
 bool may_have_sent_earlier(const HttpRequest& request, const CommandSender& stored);
 

@@ -97,7 +97,7 @@ std::string retirement_obstacle(Control& control, const std::vector<MemberFacts>
   if (absent != members.end())
     return "node " + std::to_string(absent->number) +
            " is unreachable; start it, or remove it with naru nodes --forget";
-  if (const auto fits = require_feature(control.format().version, Feature::retirement); !fits)
+  if (const auto fits = require_feature(control.format().version, feature::retirement); !fits)
     return fits.error().text;
   const std::optional<ReplicationStatus> status = control.replication();
   const bool has_heir =
@@ -224,7 +224,7 @@ Answer restart_lost_lanes(Call call) {
     co_return refuse(
         409,
         "this is not a replicated cluster; naru nodes --forget restarts the lanes of a lost node");
-  if (const auto fits = require_feature(call.control->format().version, Feature::lane_restart);
+  if (const auto fits = require_feature(call.control->format().version, feature::lane_restart);
       !fits)
     co_return refuse(409, fits.error().text);
   if (!awaited_voters(*status).empty() || (status->stuck.empty() && status->has_outage)) {

@@ -69,7 +69,7 @@ awaitable<bool> erase_in_all_lanes(Control* control, RecordSearch* search, Erasu
   // A peer of an earlier release would not search that lane.
   if (left[cluster::lane_of(search->scope().device)]) co_return false;
   report->add(search->report());
-  const bool has_report = supports(control->format().version, Feature::measurement_times);
+  const bool has_report = supports(control->format().version, feature::measurement_times);
   Call call = Call{control, {}}.derive("POST", "/v1/internal/erasures",
                                        storage::encode_row(search->scope()));
   if (has_report) set_parameter(call.request, "report", "true");

@@ -50,7 +50,7 @@ awaitable<HttpResponse> answer_with_changes(Control* control, std::uint64_t sinc
             {"deleted", changes->deleted},
             {"records", Json::array()}};
   // Earlier releases do not know `more`. Only rules with a schema are large enough to need it.
-  const bool can_cut = supports(control->format().version, Feature::rule_options);
+  const bool can_cut = supports(control->format().version, feature::rule_options);
   PageBudget budget;
   for (const RecordSet::Entry& each : changes->entries) {
     if (can_cut && budget.is_spent()) {

@@ -87,7 +87,7 @@ Answer set_paused(Call call, bool paused) {
   Json answer{{"name", sink}, {"paused", paused}};
   if (is_local(call.request)) co_return reply(answer);
   if (call.control->lanes() != nullptr &&
-      supports(call.control->format().version, Feature::stored_sink_pause)) {
+      supports(call.control->format().version, feature::stored_sink_pause)) {
     Call inner = call.derive("POST", write_path({"v1", "internal", "sink-pauses", sink}),
                              dump(Json{{"paused", paused}, {"at", call.control->wall()}}));
     Answer storing = call_lane(std::move(inner), Bytes{RecordSet::key}, store_sink_pause);

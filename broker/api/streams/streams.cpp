@@ -64,7 +64,7 @@ Result<WallMillis> parse_end_time(const Control& control, const Query& query, co
   if (as_events) return Error{Errc::invalid, "to cannot be used with server-sent events; omit it"};
   if (*to < start.since) return Error{Errc::invalid, "from must not be after to"};
   // A node of an earlier release would ignore it.
-  const auto fits = require_feature(control.format().version, Feature::stream_read_end);
+  const auto fits = require_feature(control.format().version, feature::stream_read_end);
   if (!fits && !query.contains("local")) return Error{Errc::busy, fits.error().text};
   return to;
 }

@@ -87,7 +87,7 @@ void NodeCluster::on_directory(const cluster::Directory& directory) {
     asio::post(context_, [this, id = directory.cluster] { join(id); });
   }
   clock_.join(directory.find(self_)->number);
-  if (!directory.supports(Feature::cluster_time) ||
+  if (!directory.supports(feature::cluster_time) ||
       std::ranges::count(directory.members, false, &cluster::DirectoryMember::removed) == 1)
     clock_.settle_alone();
   door_.reset();  // Its path is the node's from now on.

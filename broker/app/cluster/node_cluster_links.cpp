@@ -209,7 +209,7 @@ void NodeCluster::send_route_table(MemberNumber peer, MemberNumber of) {
       put(peer, encode_mail(mail::Placed{cluster::encode_directory(*founding_->directory())}));
     sync_.begin_table(peer, of);
     if (of == 0 && replication_ != nullptr &&
-        founding_->directory()->supports(Feature::lane_route_tables))
+        founding_->directory()->supports(feature::lane_route_tables))
       sync_.describe_table(peer);
   }
   send_route_step();
@@ -260,7 +260,7 @@ void NodeCluster::put(MemberNumber to, Bytes mail) {
 // A shard that has not heard yet that the link was lost may go on behind what was lost with it.
 void NodeCluster::send(Place place, std::uint32_t losses, std::vector<Hop>& hops, StoreMillis now) {
   std::vector<Bytes> mails =
-      encode_hops(place, now, hops, supports(format_version(), Feature::joined_appends));
+      encode_hops(place, now, hops, supports(format_version(), feature::joined_appends));
   const std::lock_guard lock{mutex_};
   sync_.send_updates();
   // Adds no entry: the cluster's thread, as the only one that writes there, reads without the lock.

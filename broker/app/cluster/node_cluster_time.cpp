@@ -80,7 +80,7 @@ void NodeCluster::watch_strangers(Instant now) {
 void NodeCluster::probe_clocks() {
   const auto& directory = founding_->directory();
   const Bytes probe =
-      directory && directory->supports(Feature::cluster_time) ? clock_.tick() : Bytes{};
+      directory && directory->supports(feature::cluster_time) ? clock_.tick() : Bytes{};
   if (probe.empty()) return;
   facts_changed_ = true;
   for (const NodeId& node : std::set{control_linked_}) {

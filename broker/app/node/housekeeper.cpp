@@ -193,7 +193,7 @@ void Housekeeper::store_clock_trust(std::uint64_t round) {
                                    clock_.leads()};
   const FormatVersion version =
       membership_.cluster ? membership_.cluster->format_version() : store_.node.format_version();
-  if (!supports(version, Feature::cluster_time) || std::exchange(last.clock_trust, row) == row)
+  if (!supports(version, feature::cluster_time) || std::exchange(last.clock_trust, row) == row)
     return;
   shards_[0]->post([value = storage::encode_row(row)](ShardCore& core) {
     core.lanes().put_meta(storage::clock_trust_key, value);

@@ -17,7 +17,7 @@ Result<void> hold_commands_if_asked(const std::string& data_directory, const Rec
   const std::string path = data_directory + hold_request_file;
   if (std::error_code ignored; !std::filesystem::exists(path, ignored)) return {};
   auto supported =
-      require_feature(store.node.format_version(), Feature::restored_holds, "the file " + path);
+      require_feature(store.node.format_version(), feature::restored_holds, "the file " + path);
   if (!supported) return supported;
   storage::CommitUnit unit;
   for (LaneId id = 0; id < cluster::lane_count; ++id) {

@@ -266,7 +266,7 @@ void Sinks::look_at_lanes(const SinkIdentity& sink,
       LaneStreams& streams = core.lanes().streams();
       std::vector<SinkLane> lanes = streams.sink_lanes(sink.stream, sink.name);
       for (SinkLane& lane : lanes)
-        lane.marks_runs = core.settings().cluster.supports(Feature::run_marks);
+        lane.marks_runs = core.settings().cluster.supports(feature::run_marks);
       const std::vector<SinkClaim> starts = starting_positions(lanes, node_.is_replicated);
       if (starts.empty()) return all->add(std::move(lanes));
       // The sink gets the lanes afterwards, so a starting position cannot replace a later one.

@@ -22,7 +22,7 @@ storage::Batch DefinitionRows::update(const storage::Definitions& definitions,
   };
   definitions.each_change_since(std::exchange(written_, definitions), write);
   const bool must_rewrite = must_rewrite_.exchange(false);
-  const bool wants_own_rows = supports(version, Feature::definition_rows);
+  const bool wants_own_rows = supports(version, feature::definition_rows);
   if (!must_rewrite && (batch.empty() || (wants_own_rows && has_own_rows_))) return batch;
 
   batch.clear();

@@ -1,7 +1,7 @@
 // broker/app/store/definition_rows.hpp
 //
 // DefinitionRows decides what a node writes to keep its stored copy of the definitions current.
-// With Feature::definition_rows that is one row for each changed definition. Without the feature it
+// With feature::definition_rows that is one row for each changed definition. Without the feature it
 // is the single row that has them all.
 //
 // No IO. One call of update() at a time; its batches must be committed in order. Owned by Reloader.

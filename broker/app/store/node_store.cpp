@@ -210,7 +210,7 @@ Result<void> recall_secret(const Config& config, NodeStore& store) {
 
 // The largest value fills a pack in each lane, with the state changes beside it.
 std::size_t tail_bytes_of(const Config& config, FormatVersion version) {
-  if (!config.cluster.name.empty() || !supports(version, Feature::zstd_packs)) return 0;
+  if (!config.cluster.name.empty() || !supports(version, feature::zstd_packs)) return 0;
   constexpr std::uint64_t bytes_max = std::uint64_t{4} << 20;
   return static_cast<std::size_t>(
       config.memory_limit == 0 ? bytes_max : std::min(bytes_max, config.memory_limit / 24));
@@ -228,7 +228,7 @@ Result<void> judge_clock(NodeStore& store) {
   log(Severity::warning, "clock_doubted",
       {{"reason", is_behind ? "the system clock shows a time before the last run ended"
                             : "the system clock is not synchronized yet"}});
-  if (!supports(store.node.format_version(), Feature::cluster_time)) return {};
+  if (!supports(store.node.format_version(), feature::cluster_time)) return {};
   last.clock_trust.expects_sync = true;  // This run overwrites the time that proves it wrong.
   store.first_rows.put(storage::Family::meta, storage::clock_trust_key,
                        storage::encode_row(last.clock_trust));
@@ -250,7 +250,7 @@ Result<void> read_node(const Config& config, const Clock& clock, bool has_replic
   store.last_run.store_until = kept->store;
   store.last_run.defers_downtime =
       config.downtime_counts == DowntimeCounts::always && has_replicas && kept->wall != 0 &&
-      supports(store.node.format_version(), Feature::cluster_time) && !is_clock_synchronised();
+      supports(store.node.format_version(), feature::cluster_time) && !is_clock_synchronised();
   const bool trusted =
       (config.downtime_counts == DowntimeCounts::always && !store.last_run.defers_downtime) ||
       (config.downtime_counts == DowntimeCounts::automatic && is_clock_synchronised());

@@ -206,12 +206,12 @@ Result<std::uint64_t> hold_commands_of_node(const std::string& directory, bool i
         "this is the backup of one replica, whose commands the other replicas decide; "
         "--hold-commands cannot apply. To hold them, restore a backup from naru cluster backup"};
   }
-  if (is_member && !supports(node->format_version(), Feature::restored_holds)) {
+  if (is_member && !supports(node->format_version(), feature::restored_holds)) {
     return Error{Errc::invalid,
                  "--hold-commands needs a backup from a cluster with format version " +
-                     std::to_string(version_of(Feature::restored_holds))};
+                     std::to_string(version_of(feature::restored_holds))};
   }
-  node->raise_format(version_of(Feature::restored_holds));
+  node->raise_format(version_of(feature::restored_holds));
   store->put_meta(storage::node_key, storage::encode_row(*node));
   return store->hold_open_commands(backup_at);
 }

@@ -269,7 +269,7 @@ void LaneAlerts::emit(LaneState& lane, const AlertEvent& event, BytesView sender
   const FleetSettings& settings = context_.settings.fleet;
   const bool is_trip = event.kind == AlertEvent::Kind::trip;
   const Bytes topic = event_topic(is_trip ? "trips" : "alerts", event.device + '/' + event.name);
-  const bool has_times = context_.settings.cluster.supports(Feature::measurement_times);
+  const bool has_times = context_.settings.cluster.supports(feature::measurement_times);
   const Bytes payload = is_trip ? present_trip(event.json, settings.behaviour) : event.json;
   const storage::MessageRef message =
       make_device_event(publisher_, sender, topic, payload, {0, 0, context_.wall},
@@ -395,7 +395,7 @@ void LaneAlerts::tick() {
                              settings.cluster.can_publish() && settings.fleet.devices_per_lane != 0;
   if (takes_reports) uptime_ += std::min(gap, alert_tick_gap_max);
   if (!context_.room.sessions || !settings.fleet.are_definitions_confirmed ||
-      !settings.cluster.supports(Feature::alerts))
+      !settings.cluster.supports(feature::alerts))
     return;
   if (std::exchange(idle_for_, settings.fleet.alerts) == settings.fleet.alerts) return;
   std::size_t woken = 0;
@@ -492,7 +492,7 @@ LaneAlerts::Erased LaneAlerts::erase_between(LaneState& lane, BytesView device, 
     trip.measured = {};
     ++erased.trips;
   }
-  // Below Feature::watch_details, the values count as measured from `since` to `until`.
+  // Below feature::watch_details, the values count as measured from `since` to `until`.
   const auto erase_values = [&](auto& entry, WallMillis since, WallMillis until) {
     const bool is_covered =
         entry.measured.empty() ? until >= from && since <= to : entry.measured.overlaps(from, to);

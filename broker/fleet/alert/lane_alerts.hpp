@@ -36,7 +36,7 @@ class LaneAlerts {
         publisher_(publisher) {}
 
   bool is_enabled() const {
-    return context_.settings.fleet.alerts && context_.settings.cluster.supports(Feature::alerts);
+    return context_.settings.fleet.alerts && context_.settings.cluster.supports(feature::alerts);
   }
 
   // A change of a decoded state loads the watch, observes each sample, and stores the watch. A
@@ -99,7 +99,7 @@ class LaneAlerts {
   };
 
   const AlertSet& definitions() const;
-  bool stores_details() const { return context_.settings.cluster.supports(Feature::watch_details); }
+  bool stores_details() const { return context_.settings.cluster.supports(feature::watch_details); }
   WatchRows rows_of(LaneState& lane, BytesView device) const {
     return {rows_, lane, device, stores_details()};
   }

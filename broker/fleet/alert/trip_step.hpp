@@ -15,7 +15,7 @@
 
 namespace naru::broker {
 
-// Below Feature::watch_details, a stored trip lacks OpenTrip::heard_at. Returns the latest time
+// Below feature::watch_details, a stored trip lacks OpenTrip::heard_at. Returns the latest time
 // that it can have, by the state before the next sample.
 WallMillis latest_heard_at(const CompiledDefinition& definition, const OpenTrip& trip,
                            const StateReading& before, WallMillis now);

@@ -54,7 +54,7 @@ DeviceState written_after(const DeviceState& shadow, WallMillis time) {
 // The documents state only whole seconds, which are too coarse for the erasure of a range.
 Bytes times_of_values(const LaneContext& context,
                       std::initializer_list<const StateLeaves*> quoted) {
-  if (!context.settings.cluster.supports(Feature::measurement_times)) return {};
+  if (!context.settings.cluster.supports(feature::measurement_times)) return {};
   MeasurementTimes times;
   for (const StateLeaves* leaves : quoted) {
     for (const StateLeaf& leaf : *leaves) times.add(leaf.at);

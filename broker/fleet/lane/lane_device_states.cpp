@@ -121,11 +121,11 @@ void LaneDeviceStates::put_if_changed(const Draft& draft, DeviceRowKind kind, By
 void LaneDeviceStates::write_fixes(const Draft& draft, UnitDraft& unit) {
   const FixFilter& fixes = draft.state.fixes;
   const ClusterView& cluster = context_.settings.cluster;
-  if (cluster.supports(Feature::fix_doubts)) {
+  if (cluster.supports(feature::fix_doubts)) {
     put_if_changed(draft, DeviceRowKind::fix_doubt,
                    FixDoubtRow{fixes.doubt, fixes.late_half}.encode(), unit);
   }
-  if (fixes.last && cluster.supports(Feature::last_fix) &&
+  if (fixes.last && cluster.supports(feature::last_fix) &&
       (fixes.doubt || draft.state.position(context_.wall) == fixes.last))
     put_if_changed(draft, DeviceRowKind::last_fix, storage::encode_row(*fixes.last), unit);
 }
@@ -153,7 +153,7 @@ void LaneDeviceStates::write_and_announce(Draft& draft, UnitDraft& unit) {
 
 bool LaneDeviceStates::log_report(const hop::StreamAppend& report, const Evidence& evidence,
                                   UnitDraft& unit) {
-  if (!context_.settings.cluster.supports(Feature::logged_reports)) return false;
+  if (!context_.settings.cluster.supports(feature::logged_reports)) return false;
   const WallMillis time = evidence.measured_at;
   if (!is_fit(evidence) || (time != 0 && time < year_2010)) return false;
   LaneState& lane = context_.led(report.lane);

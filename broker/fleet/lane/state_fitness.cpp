@@ -42,7 +42,7 @@ void StateFitness::store(LaneState& lane, BytesView device, const StateSection& 
   if (!unstored_.empty()) unstored_.erase(Bytes{device});
   if (stored == nullptr ? row.empty() : row == *stored) return;
   // A stored row shows that the version has risen, even if this node has not learned that yet.
-  if (stored != nullptr || context_.settings.cluster.supports(Feature::unfit_values)) {
+  if (stored != nullptr || context_.settings.cluster.supports(feature::unfit_values)) {
     rows_.put(lane, name, std::move(row), unit);
   } else {
     unstored_[Bytes{device}] = std::move(row);
@@ -51,7 +51,7 @@ void StateFitness::store(LaneState& lane, BytesView device, const StateSection& 
 
 void StateFitness::store_deferred() {
   if (unstored_.empty() || !context_.room.sessions ||
-      !context_.settings.cluster.supports(Feature::unfit_values))
+      !context_.settings.cluster.supports(feature::unfit_values))
     return;
   erase_if(unstored_, [this](const auto& each) {
     const LaneId id = cluster::lane_of(each.first);

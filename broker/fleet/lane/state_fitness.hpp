@@ -1,7 +1,7 @@
 // broker/fleet/lane/state_fitness.hpp
 //
 // StateFitness stores which reported values of each device are unfit for guards, in a row beside
-// the state. Without Feature::unfit_values that row cannot be written, so it stays in this leader's
+// the state. Without feature::unfit_values that row cannot be written, so it stays in this leader's
 // memory. It also notes the devices whose clock is ahead, for the log.
 //
 // No IO. Used on one shard. Owned by LaneDeviceStates. Bounded by the state documents.

@@ -21,7 +21,7 @@ class FrameOutbox {
 
   // From then on, votes and reports do not wait behind entries. It needs format version 3.
   void enable_urgent_frames() { has_urgent_frames_ = true; }
-  // It needs Feature::entry_batches.
+  // It needs feature::entry_batches.
   void enable_beats() { has_beats_ = true; }
   // Until the next flush(), an Append can bring this whole batch along.
   void offer(SharedBatch batch) { fresh_.push_back(std::move(batch)); }

@@ -54,7 +54,7 @@ void Leadership::update(const std::vector<GroupId>& touched) {
     if (own.term != 0 || term == 0 || !is_quiet_since(own.resigned_at)) continue;
     own.term = term;
     // A lane's shard records a loss. Where none can be stored, an empty entry ends the restore.
-    const bool stores_loss = id != cluster::cluster_log && directory_.supports(Feature::loss_times);
+    const bool stores_loss = id != cluster::cluster_log && directory_.supports(feature::loss_times);
     if (!stores_loss && replicas_[id].group.must_record_loss())
       replicas_.touch(id).group.propose(nullptr, 0);
     if (id != cluster::cluster_log) {

@@ -22,7 +22,7 @@ void PeerReports::set_shortage(std::uint8_t shortage) {
 
 void PeerReports::tick(const cluster::Directory& directory) {
   const Instant now = host_.now();
-  if (!directory.supports(Feature::peer_reports) || now < send_at_) return;
+  if (!directory.supports(feature::peer_reports) || now < send_at_) return;
   outbox_.enable_urgent_frames();
   send_at_ = now + report_interval;
   std::erase_if(reports_, [&](const auto& each) {
@@ -57,7 +57,7 @@ void PeerReports::update_own(const cluster::Directory& directory) {
 }
 
 void PeerReports::send(MemberNumber to, const cluster::Directory& directory) {
-  const bool may_rest = directory.supports(Feature::resting_groups);
+  const bool may_rest = directory.supports(feature::resting_groups);
   const Instant now = host_.now();
   peer::Report report = own_;
   peer::Rests rests;
@@ -65,7 +65,7 @@ void PeerReports::send(MemberNumber to, const cluster::Directory& directory) {
   rests.groups.reserve(cluster::group_count);
   for (GroupId id = 0; id < cluster::group_count && !own_.is_stalled; ++id) {
     const raft::Group& group = replicas_[id].group;
-    if (replicas_[id].is_damaged && directory.supports(Feature::damage_reports))
+    if (replicas_[id].is_damaged && directory.supports(feature::damage_reports))
       outbox_.add(to, id, peer::Damaged{});
     if (group.leader() != to) {
       if (std::ranges::count(group.followers(), to, &raft::FollowerProgress::node) != 0)

@@ -66,7 +66,7 @@ void SnapshotSender::start_due(const cluster::Directory& directory) {
       Transfer& transfer = transfers_[++last_id_] = {id,
                                                      to,
                                                      has_data,
-                                                     directory.supports(Feature::shared_payloads),
+                                                     directory.supports(feature::shared_payloads),
                                                      now + chunk_timeout,
                                                      is_dry_run};
       transfer.chunk.term = group.term();

@@ -15,7 +15,7 @@
 
 namespace naru::broker {
 
-// Its fields are a stored format, which needs Feature::command_senders.
+// Its fields are a stored format, which needs feature::command_senders.
 struct CommandSender {
   Bytes name{};      // As in the audit stream, such as "token:backend". Empty if it is not known.
   Bytes token_id{};  // Distinguishes API tokens of the same name. Empty for other callers.

@@ -20,7 +20,7 @@ void FrontContext::offer_commands(const Connection& c) {
 }
 
 void FrontContext::request_unanswered(const Connection& c) {
-  if (!settings.resends_commands || !settings.cluster.supports(Feature::gateways)) return;
+  if (!settings.resends_commands || !settings.cluster.supports(feature::gateways)) return;
   to_leader(c.lane).emplace_back(
       hop::CommandRequest{c.id, c.client_id, hop::CommandRequest::Scope::unanswered});
 }

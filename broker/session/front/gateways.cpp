@@ -142,7 +142,7 @@ ReasonCode Gateways::pass_to_lane(Connection& c, const mqtt::GatewayRequest& req
     return reason;
   };
   if (const auto usable =
-          require_feature(context_.settings.cluster.format_version, Feature::gateways);
+          require_feature(context_.settings.cluster.format_version, feature::gateways);
       !usable)
     return deny(ReasonCode::implementation_specific_error, usable.error().text);
   if (request.kind == Kind::attach) return attach(c, device);
@@ -290,7 +290,7 @@ void Gateways::release(Connection& c) {
 
 void Gateways::follow_format(Connection& c) {
   const bool was_refused = c.gateway && !c.gateway->bridge_node.empty() && !c.gateway->is_granted;
-  if (was_refused && context_.settings.cluster.supports(Feature::gateways))
+  if (was_refused && context_.settings.cluster.supports(feature::gateways))
     disconnector_.disconnect(c, ReasonCode::server_busy, "the format version has risen; reconnect");
 }
 

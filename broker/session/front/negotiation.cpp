@@ -50,7 +50,7 @@ void negotiate(Connection& c, const mqtt::Connect& connect, const ShardSettings&
       mqtt::find_user_property(connect.user_properties, mqtt::commands_property)) {
     constexpr std::size_t node_digits = 16;
     c.as_gateway().bridge_node = mqtt::bridge_node(connect.user_properties).substr(0, node_digits);
-    c.gateway->is_granted = settings.cluster.supports(Feature::gateways);
+    c.gateway->is_granted = settings.cluster.supports(feature::gateways);
   }
   c.outbound.window.set_size(std::min(terms.receive_maximum, settings.max_inflight));
   if (settings.max_inflight_bytes != 0) c.outbound.window.limit_bytes(settings.max_inflight_bytes);

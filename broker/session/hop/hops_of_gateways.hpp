@@ -1,7 +1,7 @@
 // broker/session/hop/hops_of_gateways.hpp
 //
 // The hops of gateways, and of commands that are sent outside a session's queue. All need
-// Feature::gateways.
+// feature::gateways.
 //
 // Values that are sent between nodes, so their fields never change.
 #pragma once

@@ -36,7 +36,7 @@ bool CommandHolds::is_from_earlier_run(const CommandRow& command) const {
 
 bool CommandHolds::may_be_overdue(const CommandRow& command, const ShardSettings& settings) const {
   const bool has_cluster_time =
-      settings.cluster.is_replicated && settings.cluster.supports(Feature::cluster_time);
+      settings.cluster.is_replicated && settings.cluster.supports(feature::cluster_time);
   const bool is_decided =
       is_clock_trusted_ && names_.of(command.device).contains({command.device, command.id});
   return is_decided || (has_cluster_time && start_.counts_downtime_automatically) ||

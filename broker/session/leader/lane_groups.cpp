@@ -205,7 +205,7 @@ void LaneGroups::pass_on(Session& session, const Carried& message, std::uint8_t 
   // A node of an earlier release would take a declined offer for a new publish.
   const ClusterView& nodes = context_.settings.cluster;
   const bool is_understood =
-      declined || nodes.member == 0 || nodes.supports(Feature::group_handback);
+      declined || nodes.member == 0 || nodes.supports(feature::group_handback);
   if (group.size() > 1 && is_understood) {
     const std::uint32_t first = declined ? declined->first : member->serial;
     offered = with_offer(
@@ -403,7 +403,7 @@ void LaneGroups::requeue(LaneState& lane, Session& session, std::uint64_t number
 // The front authorizes a message only when it is sent. A user that keeps its send window full could
 // otherwise hold messages that it may not read for as long as it stays connected.
 void LaneGroups::recall_from_stalled_members() {
-  const AnswerKind kind = context_.settings.cluster.supports(Feature::group_handback)
+  const AnswerKind kind = context_.settings.cluster.supports(feature::group_handback)
                               ? AnswerKind::stalled
                               : AnswerKind::returned;
   for (const auto& [key, backlog] : std::exchange(backlogs_, {})) {

@@ -106,7 +106,7 @@ void LaneUnits::submit(PendingUnit pending, CommitUnit unit, bool urgent) {
                   (unit.message ? unit.message->size() : 0);
   if (is_proposed)
     pending.bytes += replicated_.propose(
-        pending, settings_.cluster.supports(Feature::shared_payloads) ? settings_.shared_payload_min
+        pending, settings_.cluster.supports(feature::shared_payloads) ? settings_.shared_payload_min
                                                                       : SIZE_MAX);
   bytes_ += pending.bytes;
   filters_ += pending.filters;

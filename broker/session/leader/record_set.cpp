@@ -13,7 +13,7 @@ RecordSet::Entry entry_of(BytesView name, const RecordTable::Record* record) {
 
 bool has_capacity_for(const RecordTable& table, BytesView name, const ClusterView& view) {
   // An earlier release may still lead the lane, and counts all records together.
-  if (!view.supports(Feature::large_record_set))
+  if (!view.supports(feature::large_record_set))
     return table.records().size() < RecordSet::capacity;
   const std::size_t own = table.own_records().size();
   return name.starts_with(RecordSet::own_kind_mark)

@@ -24,7 +24,7 @@ inline Bytes bridge_note(BytesView local_client_id) { return "bridge " + Bytes{l
 inline bool is_bridge_note(BytesView note) { return note.starts_with(bridge_note({})); }
 // Returns the local client ids of the bridges that take their dead letters back.
 inline std::vector<Bytes> redriving_bridges(const ShardSettings& settings) {
-  return settings.cluster.supports(Feature::gateways) ? settings.bridge_clients
+  return settings.cluster.supports(feature::gateways) ? settings.bridge_clients
                                                       : std::vector<Bytes>{};
 }
 

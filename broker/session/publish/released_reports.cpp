@@ -16,10 +16,10 @@ void rewrite_reports(std::vector<hop::StreamAppend>& appends, FormatVersion vers
     const ReportHead head = head_of_report(append);
     const Bytes rule{parse_note_text(append.note_text).rule};
     const bool is_batch = head.kind == ReportHead::Kind::batch;
-    if (supports(version, Feature::resent_reports) &&
+    if (supports(version, feature::resent_reports) &&
         (is_batch ? !is_fit(head.evidence) : head.evidence.may_be_repeat))
       append.note = resent_report_note;
-    if (!is_batch || supports(version, Feature::rule_options)) {
+    if (!is_batch || supports(version, feature::rule_options)) {
       append.note_text = head.encode(rule, version);
       appends.push_back(std::move(append));
       continue;

@@ -1,6 +1,6 @@
 // broker/session/publish/released_reports.hpp
 //
-// Prepares the appends to `$state` for a cluster without Feature::report_evidence, whose lanes may
+// Prepares the appends to `$state` for a cluster without feature::report_evidence, whose lanes may
 // be led by an earlier release.
 //
 // A pure function. Any thread.
@@ -13,7 +13,7 @@
 
 namespace naru::broker {
 
-// Rewrites the heads of the reports for `version`. Below Feature::rule_options, each sample of a
+// Rewrites the heads of the reports for `version`. Below feature::rule_options, each sample of a
 // batch becomes an append of its own.
 void rewrite_reports(std::vector<hop::StreamAppend>& appends, FormatVersion version);
 

@@ -19,7 +19,7 @@ bool fits_in_memory(const ShardSettings& settings, std::uint64_t bytes, std::siz
   constexpr std::uint64_t copies = 16, copies_in_lane = 4, always_fits = 2u << 20;
   const std::uint64_t limit = settings.limits.node_memory;
   if (limit == 0) return true;
-  if (!settings.cluster.supports(Feature::shared_payloads) &&
+  if (!settings.cluster.supports(feature::shared_payloads) &&
       bytes * lanes * copies_in_lane > limit)
     return false;
   return bytes <= always_fits || bytes * copies <= limit;

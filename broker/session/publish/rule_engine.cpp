@@ -181,7 +181,7 @@ std::span<hop::StreamAppend> RuleEngine::ask_all(std::span<const std::size_t> pl
   if (topic != nullptr && topic->kind != TopicKind::rule_input) {
     appends_.push_back(append_to_state(topic->name, kept, repeat));
     if (passage_of(received) != storage::Passage::live &&
-        settings_.cluster.supports(Feature::resent_reports))
+        settings_.cluster.supports(feature::resent_reports))
       appends_.back().note = resent_report_note;
   } else if (topic != nullptr) {
     ingest(*topic, received, repeat);
@@ -190,7 +190,7 @@ std::span<hop::StreamAppend> RuleEngine::ask_all(std::span<const std::size_t> pl
   if (!notices.empty())
     appends_.insert(appends_.begin(), std::move_iterator{notices.rbegin()},
                     std::move_iterator{notices.rend()});
-  if (settings_.cluster.supports(Feature::joined_reports)) join_reports(appends_);
+  if (settings_.cluster.supports(feature::joined_reports)) join_reports(appends_);
   return finish();
 }
 
@@ -241,7 +241,7 @@ RuleEngine::Preview RuleEngine::preview(std::span<const std::size_t> places,
 }
 
 std::span<hop::StreamAppend> RuleEngine::finish() {
-  if (!settings_.cluster.supports(Feature::report_evidence))
+  if (!settings_.cluster.supports(feature::report_evidence))
     rewrite_reports(appends_, settings_.cluster.format_version);
   return appends_;
 }
@@ -280,10 +280,10 @@ hop::StreamAppend RuleEngine::back_to_stream(const DeadLetter& letter, const Sin
   if (!was.split.empty()) {
     outcome.note = StreamNote::envelope;
     outcome.note_text.append(": ").append(was.split);
-    if (settings_.cluster.supports(Feature::redriven_parts))
+    if (settings_.cluster.supports(feature::redriven_parts))
       append_part_list(outcome.note_text, parse_part_list(letter.note, letter.note_text));
   }
-  if (settings_.cluster.supports(Feature::redrive_to_sink)) outcome.note = StreamNote::redriven;
+  if (settings_.cluster.supports(feature::redrive_to_sink)) outcome.note = StreamNote::redriven;
   Rule rule;
   rule.stream = was.stream;
   return append_of(rule, std::move(outcome), letter.message, Repeat::none);

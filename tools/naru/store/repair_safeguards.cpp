@@ -71,7 +71,7 @@ Result<bool> complete_rows(const std::string& directory, Gaps gaps) {
   if (!withdrawn) return withdrawn.error();
   const auto node = storage::next_incarnation(**store, 0);
   if (!node) return node.error();
-  return supports(node->format_version(), Feature::restored_holds);
+  return supports(node->format_version(), feature::restored_holds);
 }
 
 }  // namespace

@@ -1,0 +1,15 @@
+// storage/base/features_5.hpp
+//
+// The features of format version 5, which is not released yet. Add a new feature here.
+//
+// Include this header only from .cpp files, so that a new feature compiles few files again.
+#pragma once
+
+#include "storage/base/feature.hpp"
+
+namespace naru::feature {
+
+// A store without a recorded behaviour has an earlier one.
+inline constexpr Feature implies_behaviour_0_5{5, "behaviour 0.5 without a record"};
+
+}  // namespace naru::feature
