@@ -6,6 +6,7 @@
 
 #include <curl/curl.h>
 
+#include "broker/net/http_client/system_cas.hpp"
 #include "storage/base/check.hpp"
 
 namespace naru::broker {
@@ -52,6 +53,7 @@ struct HttpCaller::Call {
     curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(easy, CURLOPT_PROXY, "");  // The environment has no say in who is let in.
     curl_easy_setopt(easy, CURLOPT_USERAGENT, "naru");
+    trust_system_cas(easy);
   }
   Call(const Call&) = delete;
   Call& operator=(const Call&) = delete;

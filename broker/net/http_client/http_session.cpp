@@ -5,6 +5,7 @@
 
 #include <curl/curl.h>
 
+#include "broker/net/http_client/system_cas.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "storage/base/options.hpp"
 
@@ -65,6 +66,7 @@ void HttpSession::set_options(const HttpCall& call, HttpReply& reply) {
     if (!value.empty()) curl_easy_setopt(easy_, option, value.c_str());  // libcurl copies it.
   };
   set_text(CURLOPT_URL, call.url.text());
+  trust_system_cas(easy_);
   set_text(CURLOPT_CAINFO, options_.cafile);
   set_text(CURLOPT_SSLCERT, options_.certfile);
   set_text(CURLOPT_SSLKEY, options_.keyfile);

@@ -9,6 +9,7 @@
 #include <curl/curl.h>
 #include <sys/stat.h>
 
+#include "broker/net/http_client/system_cas.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/address_shape.hpp"
 #include "tools/naru/cli/output.hpp"
@@ -171,6 +172,7 @@ void ControlClient::set_destination(const std::string& path) {
     curl_easy_setopt(easy, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
     curl_easy_setopt(easy, CURLOPT_XOAUTH2_BEARER, remote_->token.c_str());
   }
+  broker::trust_system_cas(easy);
   if (!remote_->cafile.empty()) {
     curl_easy_setopt(easy, CURLOPT_CAINFO, remote_->cafile.c_str());
     curl_easy_setopt(easy, CURLOPT_CAPATH, nullptr);
