@@ -178,7 +178,7 @@ def test_an_upgrade_is_held_back_undone_and_then_completed(rolling, join):
 
 
 @pytest.mark.parametrize("release", FORMATS)
-def test_the_behaviour_changes_with_the_last_member_and_the_way_back_stays_open(release, found):
+def test_the_behaviour_changes_with_the_last_member_and_can_be_undone(release, found, join):
     version = FORMATS[release]
     # A mixed cluster must stay green with an option that had a default in the earlier release.
     trip = "trip drive\nbegin speed > 5\nsilent 15m\n" if version >= 4 else ""
@@ -196,12 +196,23 @@ def test_the_behaviour_changes_with_the_last_member_and_the_way_back_stays_open(
         node.start()
         await_released_cluster(nodes)
 
+    def resume_hub(node):
+        """Its leader asks every lane for deltas, also those that the earlier release leads."""
+        [hub] = names_on(node, "hub")
+        for _ in range(2):
+            client = join(node, V5, hub, **keep(V5))
+            client.subscribe("$state/+/delta", 1)
+            client.disconnect()
+
     for node in nodes:
         replace(node, narud_binary(), f"max_format_version {version}\nbehaviour 0.5")
         if node is not nodes[-1]:
+            resume_hub(node)
             wait_until(lambda node=node: "no effect yet" in str(node.status()["warnings"]), 30)
             assert node.status()["behaviour"] == KEPT_BEHAVIOURS[version]
     await_behaviour(nodes, "0.5")
     for node in nodes:
         replace(node, released_narud(release), "")
     assert nodes[0].api("PUT", "/v1/streams/after", {})[0] == 201
+    assert not any(each["records"] for each in nodes[0].get("/v1/streams")["streams"]
+                   if each["name"] != "presence")
