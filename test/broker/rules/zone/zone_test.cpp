@@ -1,7 +1,7 @@
 // test/broker/rules/zone/zone_test.cpp
 //
 // Goal: each form of GeoJSON gives the same area, and a bad one is refused with its cause.
-// Method: examples. test/system/zones compares random shapes with shapely.
+// Method: examples. test/system/trips compares random shapes with shapely.
 
 #include "broker/rules/zone/zone.hpp"
 
