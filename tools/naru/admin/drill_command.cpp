@@ -1,9 +1,4 @@
 // tools/naru/admin/drill_command.cpp: `naru drill`, what a cluster makes of faults.
-#include <spawn.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#include <filesystem>
 #include <memory>
 #include <optional>
 #include <random>
@@ -14,6 +9,7 @@
 #include "broker/text/parse_number.hpp"
 #include "tools/naru/admin/drill_command.hpp"
 #include "tools/naru/cli/api_command.hpp"
+#include "tools/naru/cli/child_process.hpp"
 #include "tools/naru/cli/output.hpp"
 
 namespace naru::tools {
@@ -40,54 +36,6 @@ struct Drill {
   bool twice = false;
   bool is_replicated = false;
 };
-
-// Beside naru in a build, in a directory of its own where it is installed.
-Result<std::string> find_simulator() {
-  std::error_code error;
-  const auto here = std::filesystem::read_symlink("/proc/self/exe", error).parent_path();
-  for (const char* const place : {"naru-drill", "../lib/naru/naru-drill"}) {
-    const std::filesystem::path path = here / place;
-    if (::access(path.c_str(), X_OK) == 0) return path.string();
-  }
-  return Error{Errc::not_found, "naru-drill was not found next to naru or in " +
-                                    (here / "../lib/naru").lexically_normal().string() +
-                                    "; install the naru package, or build it"};
-}
-
-// What it prints, and whether it ended with 0.
-struct Said {
-  std::string text;
-  bool passed = false;
-};
-
-Result<Said> run_program(const std::vector<std::string>& words) {
-  std::vector<char*> arguments;
-  for (const std::string& word : words) arguments.push_back(const_cast<char*>(word.c_str()));
-  arguments.push_back(nullptr);
-  int ends[2];
-  if (::pipe(ends) != 0) return Error{Errc::io, "cannot create a pipe"};
-  posix_spawn_file_actions_t actions;
-  ::posix_spawn_file_actions_init(&actions);
-  ::posix_spawn_file_actions_adddup2(&actions, ends[1], STDOUT_FILENO);
-  ::posix_spawn_file_actions_addclose(&actions, ends[0]);
-  ::posix_spawn_file_actions_addclose(&actions, ends[1]);
-  pid_t child = 0;
-  const int failure =
-      ::posix_spawn(&child, arguments[0], &actions, nullptr, arguments.data(), environ);
-  ::posix_spawn_file_actions_destroy(&actions);
-  ::close(ends[1]);
-  Said said;
-  char buffer[4096];
-  for (ssize_t size = 0; failure == 0 && (size = ::read(ends[0], buffer, sizeof buffer)) > 0;) {
-    said.text.append(buffer, static_cast<std::size_t>(size));
-  }
-  ::close(ends[0]);
-  if (failure != 0) return Error{Errc::io, "the simulator could not be started: " + words[0]};
-  int status = 0;
-  ::waitpid(child, &status, 0);
-  said.passed = WIFEXITED(status) && WEXITSTATUS(status) == 0;
-  return said;
-}
 
 Json value_of(const std::string& text) {
   const auto number = broker::parse_number(text);
@@ -116,18 +64,18 @@ Outcome run_sim(const Invocation& invocation, const Drill& drill) {
   if (drill.is_replicated && drill.nodes < replicated_nodes_min) {
     return Error{Errc::invalid, "--replicated needs --nodes 3 or more"};
   }
-  const auto program = find_simulator();
+  const auto program = find_own_program("naru-drill");
   if (!program) return program.error();
   std::random_device device;
   const std::string seed = std::to_string(drill.seed ? *drill.seed : device());
   const std::string nodes = std::to_string(drill.nodes), minutes = std::to_string(drill.minutes);
-  std::vector<std::string> words{*program, seed, nodes, minutes};
+  std::vector<std::string> words{program->string(), seed, nodes, minutes};
   if (drill.twice) words.emplace_back("--twice");
   if (drill.is_replicated) words.emplace_back("--replicated");
-  const auto said = run_program(words);
-  if (!said) return said.error();
-  print_result(said->text, invocation.json);
-  if (said->passed) return ExitCode::done;
+  const auto result = run_program(words);
+  if (!result) return result.error();
+  print_result(result->output, invocation.json);
+  if (result->has_succeeded) return ExitCode::done;
   return Error{Errc::refused, "the drill failed; to reproduce it: naru drill sim --seed " + seed +
                                   " --nodes " + nodes + " --minutes " + minutes +
                                   (drill.is_replicated ? " --replicated" : "")};
