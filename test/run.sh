@@ -50,7 +50,7 @@ STAGES=(
   "replica-faults    | a replicated cluster, with such faults and lost disks in a random order"
   "upgrade           | clusters of each release are upgraded node by node under load"
   "releases          | the system tests of earlier releases, unchanged, against today's programs"
-  "demo              | deploy/run.sh --once and deploy/cluster.sh --once"
+  "demo              | deploy/run.sh --once, naru demo and deploy/cluster.sh --once"
   "build-asan        | narud with AddressSanitizer and UBSan"
   "system-asan       | system tests not marked flood or heavy, on one shard, with hops as bytes"
   "whole-fleet-asan  | the whole-fleet test under them"

@@ -14,6 +14,7 @@ naru_library(naru/store COLD PCH cli)
 naru_library(naru/import WITH tools_naru_store)
 naru_library(naru/bench PCH cli)
 naru_library(naru/fleet COLD PCH cli)
+naru_library(naru/demo WITH tools_naru_admin)
 
 add_executable(naru naru/main.cpp)
 target_link_libraries(naru PRIVATE tools_naru_admin tools_naru_bench tools_naru_config

@@ -12,12 +12,13 @@ UPGRADE=test/system/compatibility/rolling_upgrade_test.py
 BROWSER=test/system/dashboard
 DEPLOYMENT=test/system/containers
 BUILDAH=test/system/containers/buildah_test.py
+DEMO=test/system/demo
 SINKS=test/system/sinks
 WHOLE_FLEET=test/system/whole_fleet
 # The system tests that have no stage of their own.
 FUNCTIONAL=(test/system --ignore "$KAFKA" --ignore "$FAULTS" --ignore "$REPLICATED_FAULTS"
   --ignore "$UPGRADE" --ignore "$BROWSER" --ignore "$DEPLOYMENT" --ignore "$SINKS"
-  --ignore "$WHOLE_FLEET")
+  --ignore "$WHOLE_FLEET" --ignore "$DEMO")
 # Most system tests wait for timers and sockets, so they get more workers than there are cores.
 WORKERS=${WORKERS:-$((4 * JOBS))}
 # The faults that a power loss reveals. naru_sim --plants lists those of the simulators.
@@ -247,9 +248,10 @@ stage_releases() {
 # process, and the nodes lose their links if it waits for a core.
 stage_proxy_faults() { NARU_NETWORK=proxy network_faults "$JOBS" "$@"; }
 
+# The demo takes the usual ports if they are free, so no other test runs beside it.
 stage_demo() {
   rm -rf "$LOGS/demo-var" "$LOGS/demo-cluster"
-  deploy/run.sh --once "$LOGS/demo-var" &&
+  deploy/run.sh --once "$LOGS/demo-var" && run_pytest 0 $DEMO &&
     deploy/cluster.sh --once 3 "$LOGS/demo-cluster"
 }
 

@@ -22,6 +22,7 @@ namespace {
 
 constexpr const char* intro =
     "naru administers a Naru broker: status, clients, messages, commands and telemetry streams.\n\n"
+    "`naru demo` starts a broker with 20 simulated cars, and shows what it can do.\n\n"
     "First steps, with a broker started by `narud --data ./var`:\n"
     "  naru status\n"
     "  naru sub -t 'vehicles/+/telemetry' -v\n"
@@ -99,7 +100,8 @@ void add_commands(CLI::App& app, Invocation& invocation) {
   add_task("Operate a cluster", {add_nodes_command, add_lanes_command, add_drain_command,
                                  add_routes_command, add_cluster_command});
   add_cluster_backup_commands(*app.get_subcommand("cluster"), invocation);
-  add_task("Try and measure", {add_fleet_command, add_bench_command, add_drill_command});
+  add_task("Try and measure",
+           {add_demo_command, add_fleet_command, add_bench_command, add_drill_command});
   add_task("Help", {add_completion_command, add_help_command});
   add_common_verbs(app);
 }

@@ -34,6 +34,8 @@ class ControlClient {
  public:
   // Connects with the first request.
   static Result<ControlClient> open(const ApiOptions& options);
+  // For a socket that need not exist yet.
+  static ControlClient open_socket(std::string path) { return {std::move(path), std::nullopt}; }
 
   ControlClient(ControlClient&&) noexcept;
   ControlClient& operator=(ControlClient&&) noexcept;
