@@ -41,6 +41,7 @@ add_custom_command(OUTPUT ${PACKED}/naru.bash
 add_custom_target(naru_package_files DEPENDS ${packed_files} ${PACKED}/naru.bash)
 
 install(FILES systemd/naru.service DESTINATION lib/systemd/system COMPONENT system)
+install(PROGRAMS systemd/explain_start.sh DESTINATION lib/naru RENAME explain-start COMPONENT system)
 # Outside of the prefix, as Debian has it.
 install(FILES deb/naru.conf DESTINATION /etc/naru COMPONENT system)
 install(DIRECTORY DESTINATION /etc/naru/conf.d COMPONENT system)
