@@ -41,6 +41,7 @@ enter_release "${release:-$own_release}" "$root" "$root/deploy/pi/build.sh" "${a
 suite=$(suite_of "$own_release")
 build=$root/build/pi/${release:+debian$release/}$arch
 sysroot=$build-sysroot
+database=$sysroot/var/lib/dpkg
 apt=$build-apt
 step=0
 next_step() {
@@ -84,11 +85,19 @@ make_links_relative() {
   done
 }
 
+# Enters the package in the sysroot's own dpkg database, so that dpkg-query finds a file's package.
+record_package() {
+  { dpkg-deb -f "$1" Package Source Version Architecture Maintainer Description
+    printf 'Status: install ok installed\n\n'; } >> "$database/status"
+  dpkg-deb --fsys-tarfile "$1" | tar -t | sed -e 's|^\./$|/.|' -e 's|^\./|/|' -e 's|/$||' \
+    > "$database/info/$(dpkg-deb -f "$1" Package).list"
+}
+
 make_sysroot() {
-  local deb done_for=$sysroot/packages.txt
+  local deb done_for=$database/packages.txt
   if wanted_packages | cmp -s - "$done_for"; then return; fi
   rm -rf "$sysroot"
-  mkdir -p "$sysroot" "$apt"/{state/lists/partial,cache/archives/partial}
+  mkdir -p "$database/info" "$apt"/{state/lists/partial,cache/archives/partial}
   touch "$apt/status"
   local key=/usr/share/keyrings/debian-archive-keyring.gpg
   cat > "$apt/sources.list" << END
@@ -97,16 +106,14 @@ deb [signed-by=$key] $mirror/debian $suite-updates main
 deb [signed-by=$key] $mirror/debian-security $suite-security main
 END
   echo "      downloading"
-  # Without the list of updates the libraries are those of the release, which does as well.
-  apt_there update || echo "      not every list could be had; going on with those there are"
+  apt_there update --error-on=any  # An archive ships these libraries, so it needs their fixes.
   apt_there autoclean
   # shellcheck disable=SC2046  # Names without blanks.
   apt_there install --download-only --no-install-recommends -y $(wanted_packages) > /dev/null
   echo "      unpacking $(ls "$apt/cache/archives" | grep -c '\.deb$') packages"
   for deb in "$apt"/cache/archives/*.deb; do
     dpkg-deb -x "$deb" "$sysroot"
-    dpkg-deb -c "$deb" | awk -v name="$(dpkg-deb -f "$deb" Package)" \
-      '{sub(/.*\//, "", $6); print $6, name}' >> "$sysroot/files.txt"
+    record_package "$deb"
   done
   [ -e "$sysroot/lib" ] || ln -s usr/lib "$sysroot/lib"  # Debian 13 has a merged /usr.
   make_links_relative
@@ -123,7 +130,7 @@ configure() {
 # those of this machine only. Their names carry the versions of their interfaces.
 depends() {
   "$triplet-objdump" -p "$build/bin/narud" "$build/bin/naru" | awk '/NEEDED/ {print $2}' |
-    sort -u | while read -r name; do awk -v name="$name" '$1 == name {print $2}' "$sysroot/files.txt"
+    sort -u | while read -r name; do dpkg-query --admindir="$database" -S "*/$name" | cut -d : -f 1
   done | sort -u | sed -e "s/^libc6$/& (>= $(getconf GNU_LIBC_VERSION | cut -d ' ' -f 2))/" \
     -e "s/^libstdc++6$/& (>= $("$triplet-g++" -dumpversion))/" |
     sed -e ':all;N;$!ball;s/\n/, /g'
@@ -153,6 +160,6 @@ if [ "${#targets[@]}" -gt 0 ]; then
   ninja -C "$build" -j "$jobs" "${targets[@]}"
   exit
 fi
-ninja -C "$build" -j "$jobs" narud naru naru_package_files
+ninja -C "$build" -j "$jobs" narud naru naru_drill naru_package_files
 next_step "the package"
 make_package
