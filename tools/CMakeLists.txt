@@ -20,3 +20,9 @@ add_executable(naru naru/main.cpp)
 target_link_libraries(naru PRIVATE tools_naru_admin tools_naru_bench tools_naru_config
                                    tools_naru_fleet tools_naru_import build_name)
 compile_cold(naru cli)
+
+# Only the release archive has it. It runs before any library is found, so it is static.
+add_executable(naru_launcher EXCLUDE_FROM_ALL launcher/launcher.cpp)
+set_target_properties(naru_launcher PROPERTIES LINK_LIBRARIES "")
+target_link_options(naru_launcher PRIVATE -static-pie -Wl,--gc-sections)
+target_compile_options(naru_launcher PRIVATE -fPIE)

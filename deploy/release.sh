@@ -1,0 +1,96 @@
+#!/usr/bin/env bash
+# deploy/release.sh: builds the files of a release into build/dist, with SHA256SUMS.
+#
+#   deploy/release.sh [--tag vVERSION] [--output DIRECTORY] [TARGET...]
+#
+#   archive-ARCH  an archive for any Linux; ARCH is amd64, arm64 or armhf
+#   deb-ARCH      the package for the Debian release of this machine
+#   agent         the package of the device agent
+#   chart         the Helm chart
+#   --tag         fail unless the tag names the version of this source
+#   --version     print that version, and build nothing
+#   --output      another directory than build/dist
+#
+# Without a target it builds all of them, which compiles Naru three times. It needs Debian 12 or
+# 13, and installs missing tools as root or with sudo. An amd64 machine builds for all
+# architectures, and an ARM machine for ARM. SHA256SUMS lists every file in the directory.
+set -euo pipefail
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+dist=$root/build/dist
+version=$(sed -n 's/^project(naru VERSION \([0-9.]*\).*/\1/p' "$root/CMakeLists.txt")
+ALL_TARGETS=({archive,deb}-{amd64,arm64,armhf} agent chart)
+
+die() {
+  echo "release.sh: $*" >&2
+  exit 2
+}
+
+targets=()
+while [ $# -gt 0 ]; do
+  case $1 in
+    --tag) [ "${2:-}" = "v$version" ] || die "the tag is '${2:-}', but the source is v$version"; shift ;;
+    --version) echo "$version"; exit 0 ;;
+    --output) dist=$(realpath -m "${2:?--output needs a directory}"); shift ;;
+    --help | -h) sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//p}' "${BASH_SOURCE[0]}"; exit 0 ;;
+    *) [[ " ${ALL_TARGETS[*]} " == *" $1 "* ]] || die "there is no target '$1'; see --help"
+       targets+=("$1") ;;
+  esac
+  shift
+done
+[ ${#targets[@]} -gt 0 ] || targets=("${ALL_TARGETS[@]}")
+command -v dpkg > /dev/null || die "this needs Debian 12 or 13, for example in a container"
+native=$(dpkg --print-architecture)
+[[ $native = amd64 || ${targets[*]} != *amd64* ]] || die "only an amd64 machine builds for amd64"
+
+cd "$root"
+PYTHON=/usr/bin/python3
+LOGS=build/test-logs
+# shellcheck source=deploy/build_jobs.sh
+source deploy/build_jobs.sh
+# shellcheck source=test/runner/install.sh
+source test/runner/install.sh
+
+build_archive() {
+  local programs=(narud naru naru_drill naru_launcher naru_package_files)
+  if [ "$1" = "$native" ]; then
+    [ -f build/release/build.ninja ] || cmake --preset release -Wno-dev
+    cmake --build --preset release --parallel "$(build_jobs)" --target "${programs[@]}"
+    deploy/archive/build.py "$1" build/release "$dist"
+  else
+    deploy/pi/build.sh "$1" "${programs[@]}"
+    deploy/archive/build.py "$1" "build/pi/$1" "$dist" --sysroot "build/pi/$1-sysroot"
+  fi
+}
+
+# A package depends on the libraries of one Debian release, so its name says which.
+build_deb() {
+  local name=naru_$version-1 packages=build/pi/$1/packages release
+  release=$(sed -n 's/^VERSION_ID="\(.*\)"/\1/p' /etc/os-release)
+  if [ "$1" = "$native" ]; then
+    packages=build/release/packages
+    deploy/deb/build.sh
+  else
+    deploy/pi/build.sh "$1"
+  fi
+  cp -v "$packages/${name}_$1.deb" "$dist/${name}_debian${release}_$1.deb"
+}
+
+build_chart() {
+  install_deployment_tools
+  PATH=$PATH:$root/build/conda/bin helm package deploy/helm/naru --destination "$dist"
+}
+
+mkdir -p "$dist" $LOGS
+install_debian_packages deploy/packages.txt deploy/archive/packages.txt
+for target in "${targets[@]}"; do
+  echo "== $target"
+  case $target in
+    archive-*) build_archive "${target#*-}" ;;
+    deb-*) build_deb "${target#*-}" ;;
+    agent) deploy/agent/build.sh "$dist" ;;
+    chart) build_chart ;;
+  esac
+done
+cd "$dist"
+sums=$(find . -maxdepth 1 -type f ! -name SHA256SUMS -printf '%P\0' | sort -z | xargs -0 sha256sum)
+echo "$sums" | tee SHA256SUMS
