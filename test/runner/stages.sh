@@ -12,13 +12,14 @@ UPGRADE=test/system/compatibility/rolling_upgrade_test.py
 BROWSER=test/system/dashboard
 DEPLOYMENT=test/system/containers
 BUILDAH=test/system/containers/buildah_test.py
+ARCHIVE=test/system/archive
 DEMO=test/system/demo
 SINKS=test/system/sinks
 WHOLE_FLEET=test/system/whole_fleet
 # The system tests that have no stage of their own.
 FUNCTIONAL=(test/system --ignore "$KAFKA" --ignore "$FAULTS" --ignore "$REPLICATED_FAULTS"
   --ignore "$UPGRADE" --ignore "$BROWSER" --ignore "$DEPLOYMENT" --ignore "$SINKS"
-  --ignore "$WHOLE_FLEET" --ignore "$DEMO")
+  --ignore "$WHOLE_FLEET" --ignore "$ARCHIVE" --ignore "$DEMO")
 # Most system tests wait for timers and sockets, so they get more workers than there are cores.
 WORKERS=${WORKERS:-$((4 * JOBS))}
 # The faults that a power loss reveals. naru_sim --plants lists those of the simulators.
@@ -175,6 +176,16 @@ stage_browser() { needs $RELEASE/narud $RELEASE/naru && run_pytest $((JOBS + 1))
 
 stage_deployment() {
   needs $RELEASE/narud $RELEASE/naru && run_pytest $((2 * JOBS)) $DEPLOYMENT -m 'not long'
+}
+
+# The first test builds the archive.
+stage_archive() { run_pytest 0 $ARCHIVE -m "$(by_mode 'not long' '')" --timeout 1800; }
+
+stage_archive_arm64() {
+  # shellcheck source=deploy/pi/install_package.sh
+  source deploy/pi/install_package.sh
+  deploy/release.sh archive-arm64 && register_qemu aarch64 &&
+    NARU_ARCHIVE_ARCH=arm64 NARU_WAIT=30 run_pytest 0 $ARCHIVE -m 'not native' --timeout 1800
 }
 
 stage_kubernetes() {

@@ -37,8 +37,9 @@ MARKS = {
     "measures": "has an upper bound on time or memory, asserted only with NARU_MEASURE=1",
     "flood": "a flood or storm; not in the gate; runs alone with NARU_MEASURE=1",
     "heavy": "needs both cores under a sanitizer, and then runs alone with the floods",
-    "long": "left to `--long sinks`, `--long system-rest` or `--long whole-fleet`",
+    "long": "left to a group of `--long`, such as sinks, system-rest or whole-fleet",
     "smoke": "one of the few Kafka and network fault tests that the gate runs",
+    "native": "a test of the archive that cannot run under qemu-user",
     "unreplicated": "its cluster fixtures are unreplicated; overrides both_modes",
     "both_modes": "runs with replicated cluster fixtures, the default, and with unreplicated ones",
 }
