@@ -88,6 +88,8 @@ install_deployment_tools() {
   install_conda_packages build/conda kubernetes-helm=4.2.0 docker-compose
 }
 
+install_actionlint() { install_conda_packages build/actionlint actionlint; }
+
 install_control_plane() {
   install_conda_packages build/control-plane kubernetes-server=1.34.3 kubernetes-client=1.34.3 etcd
 }
@@ -115,6 +117,7 @@ install_for_product_tests() {
 
 install_tools() {
   install_debian_packages test/tool_packages.txt && install_deployment_tools &&
+    install_actionlint &&
     install_python_packages test/system/containers/requirements.txt build/kubernetes --no-deps &&
     install_python_packages tools/requirements.txt build/linters
 }

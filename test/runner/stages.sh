@@ -65,7 +65,7 @@ stage_format() {
   printf '%s\0' "${files[@]}" | xargs -0 -n 40 -P "$JOBS" clang-format-19 --dry-run -Werror
 }
 
-stage_lint() { run_counting tools/lint; }
+stage_lint() { build/actionlint/bin/actionlint && run_counting tools/lint; }
 
 stage_dashboard() { tools/dashboard check; }
 
