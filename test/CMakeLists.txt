@@ -74,15 +74,19 @@ target_link_libraries(narud_power_loss PRIVATE broker_app naru_test_support)
 target_precompile_headers(narud_power_loss REUSE_FROM pch_standard)
 
 # A client of the paho C library for test/system.
-add_executable(paho_c_client system/interop/paho_c_client.cpp)
-target_link_libraries(paho_c_client PRIVATE ${PAHO_C_LIBRARY})
+if(PAHO_C_LIBRARY)
+  add_executable(paho_c_client system/interop/paho_c_client.cpp)
+  target_link_libraries(paho_c_client PRIVATE ${PAHO_C_LIBRARY})
+endif()
 
 # What one step costs inside the cores.
-add_executable(naru_core_bench EXCLUDE_FROM_ALL bench/core_bench.cpp)
-target_link_libraries(naru_core_bench PRIVATE broker_shard storage_kv_models benchmark::benchmark)
-
-add_executable(naru_rule_bench EXCLUDE_FROM_ALL bench/rule_bench.cpp)
-target_link_libraries(naru_rule_bench PRIVATE broker_rules benchmark::benchmark)
+if(benchmark_FOUND)
+  add_executable(naru_core_bench EXCLUDE_FROM_ALL bench/core_bench.cpp)
+  target_link_libraries(naru_core_bench PRIVATE broker_shard storage_kv_models
+                                                benchmark::benchmark)
+  add_executable(naru_rule_bench EXCLUDE_FROM_ALL bench/rule_bench.cpp)
+  target_link_libraries(naru_rule_bench PRIVATE broker_rules benchmark::benchmark)
+endif()
 
 # How fast the store alone takes what a stream takes.
 add_executable(naru_stream_store EXCLUDE_FROM_ALL bench/stream_store.cpp)

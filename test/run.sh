@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
 # test/run.sh: installs what the tests need, builds, runs the tests and counts them.
 #
-#   test/run.sh [--ci | --quick] [--only STAGE,...] [--install | --no-install]
+#   test/run.sh [--all | --ci | --quick] [--only STAGE,...] [--install | --no-install]
 #   test/run.sh --long [GROUP,...] [--only STAGE,...] [--install | --no-install]
 #   test/run.sh --soak [MINUTES]
 #   test/run.sh --list
 #
-#   (nothing)     build and test the product; it stops at the first stage that fails
+#   (nothing)     unit tests, simulators, and real tests of MQTT, kills, failover, Kafka, commands
+#   --all         also most other system tests, the dashboard's tests and power losses
 #   --ci          the gate: more tests, the linters, -Werror and ASan; a skip fails it
 #   --quick       the gate's source checks, release build, unit tests and system tests
 #   --long        these groups of long tests, or all of them
@@ -16,7 +17,8 @@
 #   --install     only install the packages that the run needs
 #   --list        list the stages and groups
 #
-# The log of each stage is in build/test-logs. Exits with status 0 only if nothing failed.
+# A run stops at the first stage that fails. The log of each stage is in build/test-logs.
+# Exits with status 0 only if nothing failed.
 set -uo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 2
 
@@ -27,6 +29,7 @@ STAGES=(
   "lint              | clang-tidy, ruff, mypy and shellcheck of new files"
   "dashboard         | Prettier, tsc and ESLint; the committed bundle matches its source"
   "build-release     | the release build; with --ci, a warning is an error"
+  "build-basic       | the part of the release build that a run without an option needs"
   "fuzz-targets      | the fuzz targets compile"
   "unit              | unit tests"
   "simulator         | one node's cores, from seeds"
@@ -34,6 +37,7 @@ STAGES=(
   "replica-simulator | replicated nodes, whose leaders change and whose disks are lost"
   "operator-simulator | lost majorities, cut links and wrong clocks, and an operator who follows advice"
   "planted-faults    | the checkers find each fault that is planted on purpose"
+  "basic-system      | mosquitto's clients, commands, a cluster that loses a node, and Kafka"
   "system            | real clients against the real broker"
   "system-rest       | the system tests that take too long for the gate"
   "raft-node         | the MQTT and command tests on a replicated cluster of one node"
@@ -77,7 +81,7 @@ STAGES=(
   "pi-armhf          | the same for armhf"
   "pi                | both of them"
   "debian13-tools    | the gate's packages in a new Debian 13 chroot; the installed tools start"
-  "debian13-install  | deploy/run.sh --once and the package in a new Debian 13 chroot"
+  "debian13-install  | deploy/run.sh --once, test/run.sh and the package in a new Debian 13 chroot"
   "debian13-gate     | the gate in that chroot"
   "debian13-kafka    | Kafka's edge cases with that chroot's librdkafka"
   "image             | the Dockerfile's steps in a new Debian 13 chroot"
@@ -87,11 +91,12 @@ STAGES=(
 )
 
 SOURCE_CHECKS="tidy format lint dashboard"
-PRODUCT_TESTS="unit simulator cluster-simulator replica-simulator operator-simulator
-               system browser kill-loop power-loop kafka"
+SIMULATORS="simulator cluster-simulator replica-simulator operator-simulator"
+PRODUCT_TESTS="unit $SIMULATORS system browser kill-loop power-loop kafka"
 QUICK="$SOURCE_CHECKS build-release unit system"
-DEFAULT="build-release $PRODUCT_TESTS"
-GATE="$SOURCE_CHECKS build-release fuzz-targets $PRODUCT_TESTS deployment sinks faults
+DEFAULT="build-basic unit $SIMULATORS basic-system kill-loop"
+ALL="build-release $PRODUCT_TESTS"
+GATE="$SOURCE_CHECKS build-release fuzz-targets $PRODUCT_TESTS deployment archive sinks faults
       planted-faults demo build-asan system-asan whole-fleet-asan"
 
 # The groups of --long: name | stages. NAME:K/N is the Kth of N parts of a stage.
@@ -264,30 +269,34 @@ interrupt() {
 }
 
 list() {
-  printf '%s\n' "Stages:" "${STAGES[@]/#/  }" "" "Without an option:"
-  echo $DEFAULT | fold -s -w 96 | sed 's/^/  /; s/ $//'
-  printf '%s\n' "" "The gate (--ci):"
-  echo $GATE | fold -s -w 96 | sed 's/^/  /; s/ $//'
+  local row
+  printf '%s\n' "Stages:" "${STAGES[@]/#/  }"
+  for row in "Without an option|$DEFAULT" "With --all|$ALL" "The gate (--ci)|$GATE"; do
+    printf '\n%s:\n' "${row%%|*}"
+    echo ${row#*|} | fold -s -w 96 | sed 's/^/  /; s/ $//'
+  done
   printf '%s\n' "" "Groups of --long:" "${LONG[@]/#/  }"
 }
 
-# Only a stage that is not among the default ones needs the linters and the other tools.
-install_packages() {
-  local stages stage
-  install_for_product_tests || return 1
-  for stages in "${lists[@]}"; do
-    for stage in $stages; do
-      [[ " $DEFAULT " == *[[:space:]]"$stage"[[:space:]]* ]] || { install_tools; return; }
-    done
-  done
+# runs_only STAGES: true if the run has no other stage than these.
+runs_only() {
+  local stage
+  for stage in ${lists[*]}; do [[ " $1 " == *[[:space:]]"$stage"[[:space:]]* ]] || return 1; done
 }
 
-# The default stages wait for timers, and compute for as long as so many samples take to compile.
+install_packages() {
+  install_for_basic_tests || return 1
+  runs_only "$DEFAULT" || install_for_all_tests || return 1
+  runs_only "$DEFAULT $ALL" || install_tools
+}
+
+# print_estimate WAITING_SECONDS SAMPLES TARGET...: the stages wait for timers, and compute for as
+# long as so many samples take to compile.
 print_estimate() {
-  local waiting_seconds=420 test_samples=250 pace build tests
+  local waiting_seconds=$1 test_samples=$2 pace build tests
   cmake --preset release -Wno-dev > /dev/null 2>&1 || return 0  # The first stage shows the error.
   pace=$(measure_pace "$(build_jobs)")
-  build=$(($(samples_to_build build/release all) * pace / 1000))
+  build=$(($(samples_to_build build/release "${@:3}") * pace / 1000))
   tests=$((waiting_seconds + test_samples * pace / 1000))
   echo "at this machine's present pace: about $(in_minutes $build) to compile new files," \
     "and $(in_minutes $tests) to test"
@@ -304,6 +313,7 @@ current='' passed=0 failed=0 skipped=0 summary=()
 while [ $# -gt 0 ]; do
   case $1 in
     --ci) plan=gate is_ci=1 ;;
+    --all) plan=all ;;
     --quick) plan=quick ;;
     --long)
       plan=long
@@ -336,6 +346,7 @@ if [ -n "$only" ]; then
 else
   case $plan in
     default) lists=("$DEFAULT") ;;
+    all) lists=("$ALL") ;;
     gate) lists=("$GATE") ;;
     quick) lists=("$QUICK") ;;
     soak) lists=("build-release soak") ;;
@@ -355,7 +366,8 @@ if [ $install != never ] && ! install_packages; then
   exit 1
 fi
 [ $install != only ] || exit 0
-[ "${lists[*]}" != "$DEFAULT" ] || print_estimate
+[ "${lists[*]}" != "$DEFAULT" ] || print_estimate 60 50 "${BASIC_PROGRAMS[@]}"
+[ "${lists[*]}" != "$ALL" ] || print_estimate 420 250 all
 SECONDS=0
 for stages in "${lists[@]}"; do run_stages "$stages"; done
 finish

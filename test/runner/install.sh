@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # Installs what the tests need: Debian packages, and into build/ the packages of other registries.
-# Sourced by test/run.sh. Each step does nothing if its list has not changed.
+# Sourced by test/run.sh, and by deploy/release.sh for its packages and Helm.
+# Each step does nothing if its list has not changed.
 
 # shellcheck source=deploy/packages.sh
 source deploy/packages.sh
@@ -104,13 +105,17 @@ install_aws_sdks() {
     install_maven_packages test/system/aws_iot/pom.xml build/aws_iot_java
 }
 
-install_for_product_tests() {
-  install_debian_packages deploy/packages.txt test/packages.txt &&
+install_for_basic_tests() {
+  install_debian_packages deploy/packages.txt test/basic_packages.txt && install_kafka build/kafka
+}
+
+install_for_all_tests() {
+  install_debian_packages test/packages.txt &&
     install_node_modules && install_linearizability_checker &&
     install_python_packages test/system/requirements.txt build/python --no-deps &&
     install_python_packages test/system/api/requirements.txt build/schemathesis --no-deps &&
     tools/dashboard install > "$LOGS/npm.log" 2>&1 &&
-    install_kafka build/kafka && install_sink_servers && install_aws_sdks &&
+    install_sink_servers && install_aws_sdks &&
     install_python_packages test/system/lorawan/requirements.txt build/lorawan --no-deps \
       --no-binary chirpstack-api
 }

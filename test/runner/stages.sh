@@ -20,6 +20,16 @@ WHOLE_FLEET=test/system/whole_fleet
 FUNCTIONAL=(test/system --ignore "$KAFKA" --ignore "$FAULTS" --ignore "$REPLICATED_FAULTS"
   --ignore "$UPGRADE" --ignore "$BROWSER" --ignore "$DEPLOYMENT" --ignore "$SINKS"
   --ignore "$WHOLE_FLEET" --ignore "$ARCHIVE" --ignore "$DEMO")
+# A run without an option builds these programs, and runs these system tests.
+BASIC_PROGRAMS=(narud naru naru_unit naru_sim naru_kill_loop)
+BASIC_TESTS=(
+  test/system/mqtt/02_publish_test.py
+  test/system/mqtt/08_session_test.py::test_mosquitto_sub_sleeps_and_wakes
+  test/system/command/14_command_test.py
+  test/system/cluster/replication_test.py::test_sessions_streams_and_commands_outlive_their_node
+  test/system/cluster/replication_test.py::test_every_disk_is_lost_in_turn_under_load
+)
+BASIC_KAFKA_TESTS=("$KAFKA/64_kafka_test.py" "$KAFKA/64_kafka_source_test.py")
 # Most system tests wait for timers and sockets, so they get more workers than there are cores.
 WORKERS=${WORKERS:-$((4 * JOBS))}
 # The faults that a power loss reveals. naru_sim --plants lists those of the simulators.
@@ -75,6 +85,8 @@ stage_dashboard() { tools/dashboard check; }
 build_release() { build "$([ "$NARU_IS_CI" -eq 1 ] && echo test || echo release)" "$@"; }
 
 stage_build_release() { build_release; }
+
+stage_build_basic() { build_release "${BASIC_PROGRAMS[@]}"; }
 
 stage_fuzz_targets() { build_release naru_fuzz_objects; }
 
@@ -153,6 +165,11 @@ stage_planted_faults() {
 }
 
 # ---- real processes
+
+stage_basic_system() {
+  needs $RELEASE/narud $RELEASE/naru && run_pytest "$JOBS" "${BASIC_TESTS[@]}" &&
+    run_pytest 0 "${BASIC_KAFKA_TESTS[@]}" -m smoke
+}
 
 stage_system() {
   needs $RELEASE/narud $RELEASE/naru &&
@@ -410,7 +427,7 @@ stage_debian13_tools() {
 
 # Starts from a bare system.
 stage_debian13_install() {
-  in_debian13 --fresh deploy/run.sh --once /tmp/naru-demo &&
+  time in_debian13 --fresh deploy/run.sh --once /tmp/naru-demo && time in_debian13 test/run.sh &&
     in_debian13 deploy/deb/build.sh
 }
 
