@@ -40,7 +40,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   target_compile_options(naru_unit PRIVATE -Wno-array-bounds -Wno-stringop-overread)
 endif()
 target_precompile_headers(naru_unit PRIVATE ${STANDARD_HEADERS} <catch2/catch.hpp>)
-target_compile_options(naru_unit PRIVATE -Og)  # A check runs once; to make it fast takes longer.
+# A check runs once; to make it fast takes longer.
+target_compile_options(naru_unit PRIVATE $<$<NOT:$<CONFIG:Debug>>:-Og>)
 # Relative to the top level, where the tests run. Absolute paths would defeat the compiler cache.
 target_compile_definitions(naru_unit PRIVATE JSON_USE_IMPLICIT_CONVERSIONS=0
   NARU_GOLDEN_FILE="test/storage/tables/golden.txt"

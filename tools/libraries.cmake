@@ -67,6 +67,30 @@ precompiled_header(asio ${ASIO_HEADERS})
 set(NARU_COMPILE_APART "" CACHE STRING
     "Absolute paths of source files to compile separately, so that a change to one builds quickly")
 
+set(NARU_FILES_PER_UNIT "" CACHE STRING
+    "Source files in each translation unit. Few make the first build slow, and an edit quick")
+
+# Call it once all targets are defined. It overrides their own division into translation units.
+function(apply_files_per_unit directory)
+  get_directory_property(targets DIRECTORY ${directory} BUILDSYSTEM_TARGETS)
+  if(targets)
+    set_target_properties(${targets} PROPERTIES UNITY_BUILD_MODE BATCH
+                                                UNITY_BUILD_BATCH_SIZE ${NARU_FILES_PER_UNIT})
+  endif()
+  get_directory_property(subdirectories DIRECTORY ${directory} SUBDIRECTORIES)
+  foreach(subdirectory IN LISTS subdirectories)
+    apply_files_per_unit(${subdirectory})
+  endforeach()
+endfunction()
+
+if(NARU_FILES_PER_UNIT)
+  cmake_language(DEFER CALL apply_files_per_unit ${PROJECT_SOURCE_DIR})
+  find_program(MOLD_PROGRAM mold)
+  if(MOLD_PROGRAM)
+    add_link_options(-fuse-ld=mold)  # Otherwise linking takes most of an edit's time.
+  endif()
+endif()
+
 # Compiles the target's sources as one translation unit, so names in their unnamed namespaces must
 # differ. The files that follow the target are compiled separately.
 function(compile_together target)
