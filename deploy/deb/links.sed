@@ -4,5 +4,5 @@ s#\]\(deploy/CHANGELOG\.md#](changelog.gz#g
 s#\]\(\.\./CHANGELOG\.md#](../changelog.gz#g
 s#\]\(\.\./systemd/#](/usr/lib/systemd/system/#g
 # The package has no source code, so links to it become plain text.
-s#\[([^]]*)\]\((\.\./\.\./)?(broker|storage|cluster|test|tools)/[^)]*\)#\1#g
+s#\[([^]]*)\]\((\.\./\.\./)?(broker|storage|cluster|test|tools|\.github)/[^)]*\)#\1#g
 s#\[([^]]*)\]\(\.\./(container|helm)/[^)]*\)#\1#g

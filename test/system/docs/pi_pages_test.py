@@ -11,9 +11,9 @@ import pytest
 from narud_server import ROOT, naru_binary, narud_binary
 from ports import free_port
 
-# Stands in for the Pi's package manager, users and systemd.
+# Stands in for the Pi's users and systemd.
 SYSTEM = """
-apt() { :; }; chgrp() { :; }; adduser() { :; }
+chgrp() { :; }; adduser() { :; }
 systemctl() {
   if [ "$1" = restart ]; then
     narud -c etc/naru/naru.conf &
@@ -64,7 +64,7 @@ def test_from_an_empty_card_to_a_switched_relay(tmp_path_factory):
     (pi / "pinctrl").write_text(f'#!/bin/sh\necho "$@" >> {pi}/pins\n')
     (pi / "pinctrl").chmod(0o755)
     page = (ROOT / "deploy/guide/pi-relay.md").read_text()
-    _build, *steps = re.findall(r"```sh\n(.*?)```", page, re.DOTALL)
+    _build, _install, *steps = re.findall(r"```sh\n(.*?)```", page, re.DOTALL)
     assert "21.5" in run_script(["bash", "-ec", SYSTEM + local("".join(steps))], pi)
     assert (pi / "pins").read_text() == "set 17 op dh\n"
 
