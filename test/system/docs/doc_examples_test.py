@@ -18,7 +18,8 @@ EXAMPLES = ROOT / "deploy" / "examples"
 GENERATED = {"command-line.md", "configuration.md", "metrics.md"}
 USER_PAGES = [ROOT / "README.md", *sorted(EXAMPLES.rglob("*.md")),
               *(page for page in sorted(GUIDE.glob("*.md")) if page.name not in GENERATED)]
-LANGUAGES = {"acl", "conf", "csv", "diagram", "ini", "json", "proto", "python", "sh", "sql", "yaml"}
+LANGUAGES = {"acl", "conf", "csv", "diagram", "ini", "json", "mermaid", "proto", "python", "sh",
+             "sql", "text", "yaml"}
 FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 SCRIPT = re.compile(r"(deploy|test)/\S+\.sh\b")
 
