@@ -213,6 +213,7 @@ def test_the_behaviour_changes_with_the_last_member_and_can_be_undone(release, f
     await_behaviour(nodes, "0.5")
     for node in nodes:
         replace(node, released_narud(release), "")
+    # An earlier release must not have taken the hub's request for a record.
+    filled = {each["name"] for each in nodes[0].get("/v1/streams")["streams"] if each["records"]}
+    assert filled <= {"presence"}
     assert nodes[0].api("PUT", "/v1/streams/after", {})[0] == 201
-    assert not any(each["records"] for each in nodes[0].get("/v1/streams")["streams"]
-                   if each["name"] != "presence")
