@@ -33,7 +33,7 @@ for port in $("$narud" --dump -c "$config" 2> /dev/null |
   owner=$(listener_of "$port")
   case $owner in
     "" | *"(process $(systemctl show --property MainPID --value naru.service))") continue ;;
-    narud*) remedy="stop that broker, which may be a demo, with kill" ;;
+    narud*) remedy="kill that process, which may belong to a demo" ;;
     mosquitto*) remedy="stop it (systemctl disable --now mosquitto)" ;;
     *) remedy="stop it" ;;
   esac
