@@ -106,7 +106,8 @@ start_node() {  # start_node NODE
   is_running "$1" && return
   setsid nohup "$bin/narud" -c "$data/$1/narud.conf" >> "$data/$1/narud.log" 2>&1 < /dev/null &
   echo $! > "$data/$1/narud.pid"
-  disown  # Whoever kills it is not told by this shell, too.
+  # Keeps this shell from reporting a kill. It fails if the node has exited already.
+  disown $! 2> /dev/null || true
 }
 # Not is_gone: the new process has the name narud only after setsid and nohup have run.
 started_or_gone() { answers "$1" || ! kill -0 "$(pid_of "$1")" 2> /dev/null; }
