@@ -18,8 +18,8 @@ READERS = []
 # subcommand.
 NOT_READING = {
     "": "naru",
-    "naru": "acl bench ca campaign cluster cmd config devices drain drill fleet import passwd pub "
-    "retained rule store stream token user alert trip zone",
+    "naru": "acl bench ca campaign cluster cmd config demo devices drain drill fleet import passwd "
+    "pub retained rule store stream token user alert trip zone",
     "naru acl": "delete set",
     "naru alert": "ack delete set",
     "naru bench": "connect fan-in fan-out filters idle mixed offline pairs retained storm",
