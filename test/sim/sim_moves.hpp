@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "broker/session/peer/peer_clock.hpp"
+#include "broker/session/state/recovery.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "cluster/lanes/lane_moves.hpp"
 #include "storage/base/rng.hpp"
