@@ -1,6 +1,7 @@
 // storage/base/features_3.hpp
 //
-// The features of format version 3, which is released. This file never changes.
+// The features of format version 3, which is released. Add a feature only if every release of
+// that version handles it.
 #pragma once
 
 #include "storage/base/feature.hpp"
@@ -58,5 +59,8 @@ inline constexpr Feature node_names{3, "naming a node"};
 inline constexpr Feature cluster_time{3, "the time of a cluster"};
 // Lanes stay on a node with a cut link or a full disk.
 inline constexpr Feature peer_reports{3, "reporting links and disks to peers"};
+// A hub that resumes gets only its own lane's instructions. 0.2.0 would store a request as a dead
+// letter.
+inline constexpr Feature replay_requests{3, "asking other lanes for their instructions"};
 
 }  // namespace naru::feature

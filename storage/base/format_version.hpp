@@ -19,8 +19,6 @@
 
 namespace naru {
 
-constexpr FormatVersion version_of(Feature feature) { return feature.version; }
-
 constexpr bool supports(FormatVersion version, Feature feature) {
   return version >= feature.version;
 }

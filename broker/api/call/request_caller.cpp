@@ -93,7 +93,7 @@ std::optional<HttpResponse> use_only_match(const std::vector<Bytes>& matches, By
 }
 
 bool may_have_sent_earlier(const HttpRequest& request, const CommandSender& stored) {
-  static_assert(version_of(feature::token_time_range) >= version_of(feature::command_senders));
+  static_assert(feature::token_time_range.version >= feature::command_senders.version);
   return stored.name.empty() && !caller_of(request).has_time_range;
 }
 

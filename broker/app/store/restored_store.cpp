@@ -209,9 +209,9 @@ Result<std::uint64_t> hold_commands_of_node(const std::string& directory, bool i
   if (is_member && !supports(node->format_version(), feature::restored_holds)) {
     return Error{Errc::invalid,
                  "--hold-commands needs a backup from a cluster with format version " +
-                     std::to_string(version_of(feature::restored_holds))};
+                     std::to_string(feature::restored_holds.version)};
   }
-  node->raise_format(version_of(feature::restored_holds));
+  node->raise_format(feature::restored_holds.version);
   store->put_meta(storage::node_key, storage::encode_row(*node));
   return store->hold_open_commands(backup_at);
 }

@@ -10,13 +10,11 @@
 #include "broker/session/hop/state_request.hpp"
 #include "broker/session/topics/aws_topics.hpp"
 #include "broker/text/take_until.hpp"
+#include "storage/base/features_3.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
 namespace {
-
-// Release 0.2.0 would store a request as a dead letter. 0.3.0 and 0.4.0 ignore it.
-constexpr Feature replay_requests{3, "asking other lanes for their instructions"};
 
 // Returns an empty string for a wildcard, and for a level that the filter does not have.
 BytesView literal_level(BytesView filter, std::size_t index) {
@@ -45,7 +43,7 @@ void InstructionReplays::request(const LaneState& lane, const Session& session) 
   for (const FilterView row : session.filters) {
     if (const auto device = followed_device(row.filter)) devices.insert(*device);
   }
-  if (devices.empty() || !context_.settings.cluster.supports(replay_requests)) return;
+  if (devices.empty() || !context_.settings.cluster.supports(feature::replay_requests)) return;
   const Follower follower{lane.lane(), session.number,
                           Bytes{device_of_client(context_.settings.fleet, session.client_id)}};
   if (devices.contains({})) {

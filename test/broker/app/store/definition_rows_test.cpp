@@ -9,7 +9,7 @@
 namespace naru::broker::definition_rows_test {
 namespace {
 
-constexpr FormatVersion with_rows = version_of(feature::definition_rows);
+constexpr FormatVersion with_rows = feature::definition_rows.version;
 
 struct StoredCopy {
   storage::MemKv store;
