@@ -79,6 +79,26 @@ void add_zone_areas(ConfigOutcome& outcome) {
   std::ranges::for_each(outcome.config.trips, check);
 }
 
+// The guide tells users to put their files into the conf.d beside the service's naru.conf.
+void warn_of_unread_directory(const std::filesystem::path& main_file,
+                              const std::vector<std::string>& included, ConfigOutcome& outcome) {
+  if (main_file.filename() != "naru.conf") return;
+  std::error_code ignored;
+  const std::string directory =
+      (std::filesystem::absolute(main_file, ignored).parent_path() / "conf.d").string();
+  const auto is_same = [&](const std::string& each) {
+    return std::filesystem::equivalent(each, directory, ignored);
+  };
+  if (std::ranges::any_of(included, is_same)) return;
+  const auto files = read_directory(directory);
+  if (!files) return;
+  for (const SourceFile& file : *files) {
+    outcome.problems.push_back({Problem::Kind::warning, file.name, 0,
+                                "this file is not read; add 'include_dir " + directory +
+                                    "' at the end of " + main_file.string()});
+  }
+}
+
 }  // namespace
 
 const char* name_of(Problem::Kind kind) {
@@ -135,7 +155,12 @@ Result<std::vector<SourceFile>> read_directory(const std::string& directory) {
 ConfigOutcome load_config(const std::string& path) {
   const auto file = read_source(path);
   if (!file) return {{}, {{Problem::Kind::error, path, 0, file.error().text}}};
-  ConfigOutcome outcome = parse_config(*file);
+  std::vector<std::string> included;
+  ConfigOutcome outcome = parse_config(*file, [&included](const std::string& directory) {
+    included.push_back(directory);
+    return read_directory(directory);
+  });
+  warn_of_unread_directory(path, included, outcome);
   add_rule_schemas(outcome);
   add_zone_areas(outcome);
   return outcome;
