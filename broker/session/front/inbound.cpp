@@ -177,7 +177,13 @@ void Inbound::accept(Connection& c, const mqtt::Publish& p, std::uint32_t delay_
   const bool is_for_other = !topic_.owner.empty() && topic_.owner != c.client_id;
   // The reply to a command cannot be delayed: the ledger records it when it arrives.
   if (delay_s != 0 ? topic_.is_reserved || is_for_other : topic_.is_reserved && !is_reply) {
-    context_.report_denial(c, Denial::Kind::publish, p.topic, brokers_own);
+    constexpr BytesView bridged_command =
+        "the topic is reserved for this broker's commands; to accept the remote broker's messages "
+        "on it, set 'commands false' on this broker and restart";
+    // Every other reserved topic begins with '$'.
+    const bool is_bridged_command = c.peer.own_bridge && delay_s == 0 && !p.topic.starts_with('$');
+    context_.report_denial(c, Denial::Kind::publish, p.topic,
+                           is_bridged_command ? bridged_command : brokers_own);
     return discard(c, p, ReasonCode::not_authorized, AckText::brokers_own);
   }
   if (is_reply && c.is_gateway_bridge() &&
