@@ -116,14 +116,15 @@ std::vector<const char*> impersonation_risks(const Config& config, const Listene
   if (!proves_names(config, one) && one.clientid_from != ClientIdFrom::cn) {
     if (!allows_anonymous(config, one) || is_local_only(one)) return {};
     return {
-        "does not authenticate names, so any client can act as any device; set password_file, "
-        "'clientid_from username' and acl_file, or listen on 127.0.0.1"};
+        "does not authenticate names, so any client can act as any device; set password_file "
+        "with one user per client, 'clientid_from username' and acl_file, or listen on 127.0.0.1"};
   }
   std::vector<const char*> risks;
   if (one.clientid_from == ClientIdFrom::none) {
     risks.push_back(
         "lets a user connect with another device's client id, take its commands and lock it out; "
-        "set 'clientid_from username' on this listener");
+        "give each client its own user first, and then set 'clientid_from username' on this "
+        "listener: with that option, clients that share a user disconnect each other");
   }
   if (!has_acl) {
     risks.push_back(
