@@ -93,7 +93,7 @@ void add_passwd_command(CLI::App& app, Invocation& invocation) {
   CLI::App* passwd = app.add_subcommand("passwd", "Set or remove a user's password in a file");
   const auto options = std::make_shared<PasswdOptions>();
   passwd->footer(
-      "Example: naru passwd /etc/naru/passwd car-0001\n"
+      "Example: naru passwd /etc/naru/passwords car-0001\n"
       "The password is asked for, or read from standard input in a pipe.");
   add_required(*passwd, "file", options->file,
                "Password file in mosquitto's format; created if missing");
