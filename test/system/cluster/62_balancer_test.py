@@ -1,58 +1,21 @@
 """Load balancers before a cluster, with the configurations of deploy/examples as they are but for
 addresses: clients come in by any node, under their own addresses, and by another when one dies."""
-import re
-import shutil
-import subprocess
-
 import pytest
 
-from narud_cluster import NODES, free_ports
-from narud_server import ROOT, wait_until
+from balancer_examples import BALANCERS, balanced_cluster
+from narud_cluster import NODES
+from narud_server import wait_until
 from raw_mqtt import V5, Client, Closed, keep
-from replicated_cluster import await_leaders, settled_cluster
+from replicated_cluster import await_leaders
 
 pytestmark = pytest.mark.both_modes
 
-EXAMPLES = ROOT / "deploy" / "examples"
-SECTIONS = """
-listener auto 127.0.0.1
-enable_proxy_protocol 2
-listener auto 127.0.0.1
-enable_proxy_protocol 1
-"""
-HAPROXY, NGINX = 1, 2  # Places of their listeners.
 
-
-def configured(example, cluster, listener, port):
-    """The example's text with the ports there are."""
-    text = (EXAMPLES / example).read_text()
-    for number, node in enumerate(cluster.nodes, 1):
-        text, found = re.subn(rf"10\.0\.0\.{number}:1884",
-                              f"127.0.0.1:{node.listeners[listener][1]}", text)
-        assert found == 1
-    text, found = re.subn(r"(bind|listen) :?1883", rf"\1 127.0.0.1:{port}", text)
-    assert found == 1
-    return text
-
-
-@pytest.fixture(params=["haproxy", "nginx"])
+@pytest.fixture(params=BALANCERS)
 def balanced(request, is_replicated, servers, tmp_path):
     """A cluster and the port of a balancer before it."""
-    (port,) = free_ports(1)
-    file = tmp_path / "balancer.conf"
-    program = shutil.which(request.param, path="/usr/sbin:/usr/bin")
-    assert program, f"{request.param} is not installed; see test/packages.txt"
-    with settled_cluster(is_replicated, "", SECTIONS, servers.extend) as cluster:
-        if request.param == "haproxy":
-            file.write_text(configured("haproxy.cfg", cluster, HAPROXY, port))
-            command = [program, "-db", "-f", file]
-        else:
-            file.write_text(f"pid {tmp_path}/pid;\nerror_log {tmp_path}/log;\n"
-                            + configured("nginx.conf", cluster, NGINX, port))
-            command = [program, "-c", file, "-g", "daemon off;"]
-        with subprocess.Popen(command, cwd=tmp_path) as process:
-            yield cluster, port
-            process.terminate()
+    with balanced_cluster(request.param, is_replicated, servers, tmp_path) as made:
+        yield made
 
 
 def come_in(port, name):
