@@ -17,7 +17,7 @@ from certificates import Authority  # pylint: disable=wrong-import-position
 
 CONNECT = bytes.fromhex("10110004 4d515454 04020000 00056669 727374".replace(" ", ""))
 START_SECONDS = 60
-SPARE_FILES = 200  # What a broker has open besides connections.
+SPARE_FILES = 1_200  # What a broker has open or reserves besides connections.
 # Other brokers, and their programs. The last two are set to sync before they acknowledge.
 OTHERS = {"mosquitto": "mosquitto", "nats": "nats-server", "rabbitmq": "rabbitmq-server"}
 

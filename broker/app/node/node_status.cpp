@@ -8,6 +8,7 @@
 #include "broker/api/call/replication_facts.hpp"
 #include "broker/app/node/damage_repair.hpp"
 #include "broker/app/node/reloader.hpp"
+#include "broker/net/socket/descriptor_reserve.hpp"
 #include "storage/tables/journal.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -78,6 +79,7 @@ std::vector<std::string> gather_own_problems(const NodeStatus& node) {
          "start it with an empty data directory while all other nodes are healthy"});
   }
   add(node.resources.memory().problems());
+  add({DescriptorReserve::of_process().problem()});
   if (!node.membership.has_other_replicas()) add(describe_set_aside(node.store, false));
   add(tls_problems(node.config, node.listeners, node.clock.wall()));
   add(node.bridges.tls_problems(node.clock.wall()));

@@ -11,6 +11,7 @@
 
 #include "broker/bridge/topic_rule.hpp"
 #include "broker/config/cluster_keys.hpp"
+#include "broker/net/socket/descriptor_reserve.hpp"
 #include "broker/text/digest.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/log.hpp"
@@ -313,6 +314,7 @@ storage::RocksOptions rocks_options(const Config& config, NodeStore& store) {
   options.directory = store_directory(config);
   options.write_buffer_bytes = config.write_buffer;
   options.memory_bytes = config.memory_limit;
+  options.open_files_max = DescriptorShares::of_process().store_tables();
   // Each write of the mark can add a block to the file system's journal, which wears a card.
   if (config.profile == Profile::pi) options.sync_mark_interval = Seconds{5};
   options.filter = &store.horizon;

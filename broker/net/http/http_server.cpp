@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstring>
 #include <list>
+#include <utility>
 
 #include <boost/asio/basic_socket_acceptor.hpp>
 #include <boost/asio/co_spawn.hpp>
@@ -16,6 +17,7 @@
 #include "broker/net/http/http_exchange.hpp"
 #include "broker/net/http/no_throw.hpp"
 #include "broker/net/http/reply.hpp"
+#include "broker/net/socket/descriptor_reserve.hpp"
 #include "storage/base/log.hpp"
 #include "storage/base/rate_limit.hpp"
 #include "storage/base/token_bucket.hpp"
@@ -44,6 +46,7 @@ struct HttpConnection {
   Bytes user;                     // Of the API's Unix socket.
   bool is_busy = false;           // Set while a request is being answered.
   bool is_authenticated = false;  // Set once a request has shown a valid credential.
+  bool is_reserved = false;       // Set if it has a descriptor of the DescriptorReserve.
 };
 
 HttpPeer peer_of(const HttpChannel::Socket& socket) {
@@ -95,6 +98,8 @@ class HttpServer::Acceptor {
   bool is_revoked(const HttpConnection& connection) const;
   // Returns zero if a connection can be accepted now.
   Duration accept_delay();
+  bool is_control_socket_full() const;
+  void reject(HttpChannel::Socket& socket, BytesView reason) const;
   bool make_room();
   void admit(const Ref& self, HttpChannel::Socket socket);
   awaitable<void> accept(Ref self);
@@ -142,8 +147,14 @@ void HttpServer::Acceptor::stop() {
 
 // ---- accepting ---------------------------------------------------------------------------------
 
+bool HttpServer::Acceptor::is_control_socket_full() const {
+  const auto reserved = std::ranges::count(connections_, true, &HttpConnection::is_reserved);
+  return connections_.size() >= private_connections_max ||
+         std::cmp_greater_equal(reserved, DescriptorShares::of_process().control_connections());
+}
+
 Duration HttpServer::Acceptor::accept_delay() {
-  if (!is_public() && connections_.size() >= private_connections_max) return idle_timeout;
+  if (!is_public() && is_control_socket_full()) return idle_timeout;
   if (!tls()) return Duration{0};
   handshakes_.refill(handshakes_per_second, SystemClock{}.now());
   return handshakes_.try_take() ? Duration{0} : Duration{Seconds{1}} / handshakes_per_second;
@@ -178,6 +189,13 @@ bool HttpServer::Acceptor::make_room() {
   return true;
 }
 
+void HttpServer::Acceptor::reject(HttpChannel::Socket& socket, BytesView reason) const {
+  if (tls()) return;  // A response would cost a handshake.
+  const Bytes response = final_response(refuse(503, reason));
+  ::send(socket.native_handle(), response.data(), response.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
+  ::shutdown(socket.native_handle(), SHUT_WR);
+}
+
 void HttpServer::Acceptor::admit(const Ref& self, HttpChannel::Socket socket) {
   const auto connection = std::make_shared<HttpConnection>();
   connection->peer = peer_of(socket);
@@ -187,13 +205,11 @@ void HttpServer::Acceptor::admit(const Ref& self, HttpChannel::Socket socket) {
       return log(Severity::warning, "http_refused", {{"reason", "not the broker's user or root"}});
     }
     connection->user = "uid:" + std::to_string(*user);
+    connection->is_reserved = DescriptorShares::of_process().is_reserved(socket.native_handle());
+  } else if (!DescriptorReserve::of_process().admit(socket.native_handle())) {
+    return reject(socket, "the broker is at its limit of open files; try again, or raise it");
   } else if (!make_room()) {
-    if (tls()) return;  // A response would cost a handshake.
-    const Bytes response = final_response(
-        refuse(503, "the API has too many connections; try again, or raise max_connections"));
-    ::send(socket.native_handle(), response.data(), response.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
-    ::shutdown(socket.native_handle(), SHUT_WR);
-    return;
+    return reject(socket, "the API has too many connections; try again, or raise max_connections");
   }
   boost::system::error_code ignored;  // A Unix socket has no such option.
   socket.set_option(asio::ip::tcp::no_delay{true}, ignored);

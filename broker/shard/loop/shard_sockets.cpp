@@ -9,6 +9,7 @@
 #include <cstring>
 #include <utility>
 
+#include "broker/net/socket/descriptor_reserve.hpp"
 #include "broker/session/context/connection_id.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/shard/loop/shard.hpp"
@@ -105,7 +106,11 @@ void Shard::accept_ready(Acceptor& acceptor) {
     const int fd = ::accept4(acceptor.descriptor.native_handle(), nullptr, nullptr,
                              SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (fd < 0) return;
-    admit(fd, acceptor.listener);
+    if (DescriptorReserve::of_process().admit(fd)) {
+      admit(fd, acceptor.listener);
+    } else {
+      ::close(fd);  // Waiting for its CONNECT would hold the reserved descriptor.
+    }
   }
 }
 
