@@ -61,6 +61,19 @@ awaitable<void> warn_of_unknown_device(const Call* call, Bytes* warning) {
       .append(R"(299 naru "no device with this id is known; check its spelling")");
 }
 
+// A repeat cannot succeed on a full disk. Even a deletion fails there once other files have used
+// the blocks that ext4 reserves for root, because the store's spare file then frees nothing.
+HttpResponse explain_full_disk(const Control& control, HttpResponse response) {
+  if (response.status != 503 || response.body != not_committed().body) return response;
+  const NodeFacts facts = control.facts();
+  if (facts.room.sessions) return response;
+  return refuse(503,
+                "the store rejected the write, or a change of leader left its outcome unknown; "
+                "this node's disk is " +
+                    std::to_string(facts.disk_percent) +
+                    " % full, so first delete other files until df shows available space");
+}
+
 Answer dispatch(Call call, AuditLog* audit) {
   RouteChoice choice = choose_route(call.request.method, call.request.path);
   if (choice.row == nullptr || (choice.row->role == Role::peer && !call.request.passed_on)) {
@@ -98,6 +111,7 @@ Answer dispatch(Call call, AuditLog* audit) {
   } else {
     Answer running = run_route(std::move(call), &row);
     response = co_await std::move(running);
+    response = explain_full_disk(*control, std::move(response));
   }
   if (audited) {
     if (row.policy.audit == AuditedBody::if_accepted && response.status >= 500)

@@ -3,7 +3,7 @@
 import contextlib
 
 import pytest
-from cluster_actions import lane_of, naru
+from cluster_actions import await_problem, lane_of, naru, run_naru
 from narud_server import DEFAULT_SECTIONS, Server, wait_until
 from raw_mqtt import V311, Kind
 from small_disk import DISK_MIB, SmallDisk
@@ -46,6 +46,20 @@ def test_a_full_disk_recovers_when_its_stream_is_cleared(small, size, percent):
     await_freed(node, 0.5)
     wait_until(lambda: send_reports(node, [2]), 30, "an accepted report")
     assert stored_numbers(node) == [2]
+
+
+def test_a_clear_without_any_space_names_the_remedy(small):
+    """On ext4, the spare file's blocks can go to root's reserve. Here another file takes them."""
+    node, disk = small
+    send_reports(node, range(100))
+    disk.fill(100)
+    (node.data / "store/spare").unlink()
+    disk.fill(100)
+    await_problem(node, "100 % full")
+    assert "delete other files" in run_naru(node, "stream", "clear", "telemetry", "--yes").stderr
+    disk.empty()
+    naru(node, "stream", "clear", "telemetry", "--yes")
+    assert stored_numbers(node) == []
 
 
 def test_a_few_records_of_another_stream_do_not_pin_the_files(small):
