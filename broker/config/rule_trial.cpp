@@ -81,7 +81,8 @@ void describe_outcome(const Rule& rule, Rule::Outcome outcome, const storage::Me
   if (rule.stream != state_stream) {
     verdict.records = records_of(outcome, message);
   } else if (const Result<void> merged = try_report(outcome, message, verdict); !merged) {
-    return reject(StreamNote::wrong_type, merged.error().text);
+    const BytesView payload = outcome.payload ? BytesView{*outcome.payload} : message.payload;
+    return reject(note_of_unmerged(payload, outcome.head), merged.error().text);
   }
   verdict.stream = rule.stream;
   verdict.key = std::move(outcome.key);

@@ -90,6 +90,13 @@ Result<Report> Report::parse(BytesView payload, const ReportHead& head) {
   return report;
 }
 
+StreamNote note_of_unmerged(BytesView payload, const ReportHead& head) {
+  Result<Bytes> repaired;
+  const bool is_readable =
+      head.kind == ReportHead::Kind::batch || scan_device_json(payload, {}, {}, repaired);
+  return is_readable ? StreamNote::wrong_type : StreamNote::not_json;
+}
+
 bool Report::has_values() const {
   return std::ranges::any_of(samples,
                              [](const Sample& each) { return !each.update.reported.empty(); });

@@ -9,6 +9,7 @@
 
 #include "broker/fleet/device/device_state.hpp"
 #include "broker/rules/report_head.hpp"
+#include "broker/rules/stream_note.hpp"
 
 namespace naru::broker {
 
@@ -42,5 +43,8 @@ struct Report {
   // For a state that is full: leaves out long values and new paths.
   void keep_known(const StateSection& reported);
 };
+
+// Returns the note of the dead letter for a report that a state has not taken whole.
+StreamNote note_of_unmerged(BytesView payload, const ReportHead& head);
 
 }  // namespace naru::broker

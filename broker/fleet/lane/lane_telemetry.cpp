@@ -67,7 +67,8 @@ void LaneTelemetry::on_unusual(hop::StreamAppend& append, const ReportHead& head
   if (is_lost) return states_.acknowledge(append, unit);
   unit.submit(true);  // Before the dead letter, whose commit acknowledges the report.
   if (merged == Merged::no_room) return streams_.reject_key(std::move(append));
-  streams_.to_dead_letters(std::move(append), StreamNote::wrong_type, reason);
+  const StreamNote note = note_of_unmerged(append.message.message->view().payload, head);
+  streams_.to_dead_letters(std::move(append), note, reason);
 }
 
 LaneTelemetry::OpenDocuments::iterator LaneTelemetry::open(BytesView device) {

@@ -293,6 +293,15 @@ def test_rules_convert_payloads_and_make_dead_letters(api, broker, join):
     assert api.get(path_of(device)).expect() == before
 
 
+def test_broken_json_has_one_note_whatever_the_rule_reads(own_broker, join):
+    topic, car = "vehicles/car/telemetry", join(own_broker)
+    for payload, note in ('{"speed":0,', "not_json"), (json.dumps(nested(9)), "wrong_type"):
+        assert car.publish(topic, payload, 1).code == 0
+        assert own_broker.records("dead-letter")[-1]["note"] == note
+        trial = {"rule": {"from": "#", "to": "$state"}, "topic": topic, "payload": payload}
+        assert own_broker.api("POST", "/v1/rules/new/test", trial)[1]["dead_letter"] == note
+
+
 def test_max_devices_bounds_the_documents(start_broker, join):
     broker = start_broker(with_api("max_devices 256\nmax_api_request_rate 0"), BROKER_SECTIONS)
     api, update = client_of(broker), {"reported": {"a": 1}}
