@@ -5,6 +5,8 @@
 #include <cmath>
 #include <tuple>
 
+#include <boost/container/small_vector.hpp>
+
 #include "broker/rules/report_head.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/parse_number.hpp"
@@ -83,15 +85,22 @@ std::optional<CurrentFix> fix_in_leaf(const StateLeaf& leaf) {
   return point ? std::optional{CurrentFix{*point, &leaf, &leaf}} : std::nullopt;
 }
 
-std::optional<CurrentFix> fix_beside(const StateLeaf& latitude, BytesView parent,
-                                     const StateLeaves& reported) {
-  auto each = std::ranges::lower_bound(reported, parent, {},
-                                       [](const StateLeaf& leaf) { return BytesView{leaf.path}; });
-  for (; each != reported.end() && each->path.starts_with(parent); ++each) {
-    const LastWord name{each->path};
-    if (name.before != parent || !name.is_longitude()) continue;
-    if (const auto point = fix_of(latitude.value, each->value, latitude.at == each->at))
-      return CurrentFix{*point, &latitude, &*each};
+// A leaf whose name can belong to a position.
+struct PositionLeaf {
+  const StateLeaf* leaf = nullptr;
+  LastWord name;
+};
+using PositionLeaves = boost::container::small_vector<PositionLeaf, 4>;
+
+// Returns the first valid pair of the latitude and one of the longitudes with the same parent.
+std::optional<CurrentFix> fix_beside(const PositionLeaf& latitude,
+                                     const PositionLeaves& longitudes) {
+  int tries_left = 16;  // More can only differ in their letter case.
+  for (const auto& [leaf, name] : longitudes) {
+    if (name.before != latitude.name.before) continue;
+    if (const auto point = fix_of(latitude.leaf->value, leaf->value, latitude.leaf->at == leaf->at))
+      return CurrentFix{*point, latitude.leaf, leaf};
+    if (--tries_left == 0) break;
   }
   return std::nullopt;
 }
@@ -102,17 +111,26 @@ struct FixSearch {
   std::optional<GeoPosition> lost;  // Those of the best coordinates that are 0 or invalid.
 };
 
+// It runs for each sample of a batch, so it passes over the state only once.
 FixSearch search_fix(const StateLeaves& reported) {
+  PositionLeaves candidates, longitudes;
+  for (const StateLeaf& leaf : reported) {
+    const PositionField field = position_field(leaf.path);
+    const bool is_text = (field == PositionField::pair || field == PositionField::place) &&
+                         leaf.value.starts_with('"');
+    if (is_text || field == PositionField::latitude)
+      candidates.push_back({&leaf, LastWord{leaf.path}});
+    if (field == PositionField::longitude) longitudes.push_back({&leaf, LastWord{leaf.path}});
+  }
   FixSearch search;
   std::uint8_t first_rank = landmark_rank;
   std::array<int, 6> searches_left{16, 16, 16, 16, 16, 16};  // By rank. Keeps the search linear.
-  for (const StateLeaf& leaf : reported) {
-    const LastWord name{leaf.path};
-    const bool is_text = leaf.value.starts_with('"') && (name.is_pair() || name.is_place());
-    if (!is_text && !name.is_latitude()) continue;
+  for (const PositionLeaf& candidate : candidates) {
+    const StateLeaf& leaf = *candidate.leaf;
+    const LastWord& name = candidate.name;
     const auto rank = rank_under(name.is_place() ? BytesView{leaf.path} : name.before);
     if (!rank || --searches_left[*rank] < 0) continue;
-    const auto found = is_text ? fix_in_leaf(leaf) : fix_beside(leaf, name.before, reported);
+    const auto found = name.is_latitude() ? fix_beside(candidate, longitudes) : fix_in_leaf(leaf);
     const GeoPosition place{{}, {}, found ? found->at() : leaf.at, *rank};
     if (found || is_missing_coordinate(leaf)) first_rank = std::min(first_rank, *rank);
     if (found && (!search.fix || place.is_better_than(search.best))) {

@@ -1,5 +1,6 @@
 """Backpressure and fairness count what rules make of a message, and not its bytes on the wire."""
 import gzip
+import itertools
 import json
 import time
 
@@ -123,3 +124,19 @@ def test_a_wide_state_takes_the_newest_samples_of_a_long_batch(start_broker, joi
     assert "a state of 4000 values takes only the newest 500 samples" in letter["note_text"]
     assert "gear" not in broker.get("/v1/devices/car/state")["reported"]
     assert verdict(broker, car) == "sent"
+
+
+@pytest.mark.measures
+def test_each_sample_searches_a_wide_state_once_for_its_position(start_broker, join):
+    broker = start_broker("shards 1", SECTIONS + "\ntrip drive\nbegin speed > 5\nfor 5m\n")
+    car, now = join(broker), time.time()
+    widen(car, "car", 3_000)
+    unpaired = {"".join(name): 1 for name in itertools.product("lL", "aA", "tT", "iI", ["tude"])}
+    fix = {"gps": {"lat": 37.5, "lon": 127.5}, "ts": now - 700}
+    assert car.publish("batches/car", batch([{**unpaired, **fix}]), 1).code == 0
+    before = broker.cpu_seconds()
+    send_burst(car, "batches/car", batch([{"speed": 50, "ts": now - n} for n in range(600)]), 1)
+    await_burst(car, 1)
+    bounds.below(broker.cpu_seconds() - before, 0.2, "the batch's CPU time in seconds")
+    assert broker.records("dead-letter") == []
+    assert broker.get("/v1/devices/car")["position"]["lon"] == 127.5
