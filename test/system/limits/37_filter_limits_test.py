@@ -1,7 +1,7 @@
 """How many filters a client may have, whether its session lasts or not."""
 import pytest
 
-from raw_mqtt import V5
+from raw_mqtt import V5, keep
 
 MOST = 10_000  # limits::filters_per_session
 PACKET = 1000
@@ -10,8 +10,8 @@ PACKET = 1000
 @pytest.mark.parametrize("lasting", [False, True], ids=["clean", "lasting"])
 def test_a_session_has_a_bounded_number_of_filters(own_broker, dial, version, lasting):
     client = dial(own_broker, version)
-    keep = {"properties": [("session_expiry_interval", 600)]} if lasting and version == V5 else {}
-    client.connect("many", clean=not lasting, **keep)
+    kept = {"properties": [("session_expiry_interval", 600)]} if lasting and version == V5 else {}
+    client.connect("many", clean=not lasting, **kept)
     full = 0x97 if version == V5 else 0x80
     for first in range(0, MOST - 1, PACKET):
         last = min(first + PACKET, MOST - 1)
@@ -26,3 +26,15 @@ def test_a_session_has_a_bounded_number_of_filters(own_broker, dial, version, la
     if lasting:
         assert client.subscribe("f/7", 0) == 0
         assert own_broker.crash_and_restart().status()["subscriptions"] == MOST
+
+
+def test_a_backend_can_subscribe_to_each_of_many_cars(start_broker, join):
+    broker = start_broker("max_client_subscriptions 20000")
+    backend = join(broker, V5, "backend", **keep(V5))
+    for first in range(0, 20_000, PACKET):
+        filters = [(f"cars/{n}/events", 1) for n in range(first, first + PACKET)]
+        assert set(backend.subscribe_many(filters)) == {1}
+    assert backend.subscribe("cars/20000/events", 1) == 0x97
+    assert broker.crash_and_restart().status()["subscriptions"] == 20_000
+    join(broker).publish("cars/19999/events", b"parked", 1)
+    assert join(broker, V5, "backend", **keep(V5)).take().payload == b"parked"
