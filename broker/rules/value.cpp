@@ -80,11 +80,13 @@ Value value_of(const JsonSpan& span, Texts& texts) {
 }
 
 Value number_in_cell(const Value& value) {
-  // 7,5 has a decimal comma. 7,500 can be either, so it is no number.
+  // 7,5 has a decimal comma, and 1,200.25 a decimal point. 7,500 can be either, so it is no number.
   if (value.is_cell && value.text.find(',') != BytesView::npos) {
-    const auto number = plain_number(value.text, DecimalMark::comma);
-    const bool is_clear = number && !plain_number(value.text, DecimalMark::point);
-    return is_clear ? Value::of(nearest_double(*number)) : value;
+    const auto by_comma = plain_number(value.text, DecimalMark::comma);
+    const auto by_point = plain_number(value.text, DecimalMark::point);
+    if (by_comma && !by_point) return Value::of(nearest_double(*by_comma));
+    if (by_point && !by_comma) return Value::of(nearest_double(*by_point));
+    return value;
   }
   const bool is_number = value.is_cell && !value.text.empty() &&
                          value.text.find_first_not_of("0123456789+-.eE") == BytesView::npos &&

@@ -74,6 +74,16 @@ TEST_CASE_METHOD(Car, "A tag is a string that can count as a number", "[zone]") 
   CHECK_THAT(guard("tag('model') != 'van'"), Contains("the tag model is not set"));
 }
 
+TEST_CASE_METHOD(Car, "A tag with a comma is a number if only one notation reads it", "[zone]") {
+  report(R"({"load":1200.25})");
+  for (const char* clear : {"1,200.25", "1.200,25", "1200,25"}) {
+    tags = storage::encode_row(DeviceTags{{{"load", clear}}});
+    CHECK(guard("load = tag('load')").empty());
+  }
+  tags = storage::encode_row(DeviceTags{{{"load", "1,200"}}});
+  CHECK_FALSE(guard("load > tag('load')").empty());
+}
+
 TEST_CASE("Wrong calls of in_zone() and tag() are refused", "[zone]") {
   for (const char* text : {"in_zone()", "in_zone(depot)", "tag(\"a\")", "tag(1)",
                            "in_zone('a', -1)", "in_zone('a', 10001)", "in_zone('a', '5')"})
