@@ -160,16 +160,18 @@ class PolygonEdges {
     }
   }
 
-  // The winding number depends only on the edges that meet the point's meridian. A hole runs
-  // against the outline, and so cancels it.
+  // The winding number depends only on the edges that meet the point's meridian. The holes are
+  // counted apart from the outline, because two holes can cover one place. An edge is inside.
   template <class Filter>
   bool covers(GeoPoint point, const Filter& counts) const {
     using Winding = bg::strategy::within::cartesian_winding<>;
-    Winding::state_type state;
+    Winding::state_type outline, holes;
     each_edge({{-90, point.lon}, {90, point.lon}}, [&](const Edge& edge) {
-      if (counts(edge)) Winding::apply(point, edge.line.first, edge.line.second, state);
+      if (counts(edge))
+        Winding::apply(point, edge.line.first, edge.line.second, edge.ring == 0 ? outline : holes);
     });
-    return Winding::result(state) >= 0;
+    const int in_outline = Winding::result(outline), in_holes = Winding::result(holes);
+    return in_outline == 0 || in_holes == 0 || (in_outline > 0 && in_holes < 0);
   }
 
   // Measures on a flat map that is true to scale at the point.

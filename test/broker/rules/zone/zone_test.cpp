@@ -46,6 +46,7 @@ TEST_CASE("Each form of a polygon has the same area", "[zone]") {
       plain,
       "\xef\xbb\xbf" + plain + "\r\n",
       polygon(clockwise + "," + hole),
+      polygon(square + "," + hole + "," + hole),
       polygon(R"([[10,60,0],[11,60,0],[11,60,0],["11","61"],[10,61,0]],)" + hole),
       R"({"coordinates":[[)" + square + "," + hole + R"(]],"type":"MultiPolygon"})",
       "[" + feature(plain) + "]",
