@@ -29,7 +29,27 @@ class RejectedError(Exception):
 class Command:
     run: RunName
     name: str
-    payload: object
+    payload: str  # As one line of JSON.
+
+
+@dataclasses.dataclass(frozen=True)
+class ExactNumber:
+    """A JSON number with a fraction or an exponent. A float would round it."""
+
+    text: str
+
+
+def write_json(value: object) -> str:
+    """Like json.dumps(), for a value that can contain an ExactNumber."""
+    match value:
+        case ExactNumber(text):
+            return text
+        case list():
+            return "[" + ", ".join(map(write_json, value)) + "]"
+        case dict():
+            members = (f"{write_json(name)}: {write_json(each)}" for name, each in value.items())
+            return "{" + ", ".join(members) + "}"
+    return json.dumps(value, ensure_ascii=False)
 
 
 def make_reply(state: str, result: object = None) -> str:
@@ -66,7 +86,8 @@ class Commands:
         if self._keys and not any(is_signed_by(key, message) for key in self._keys):
             raise RejectedError("it has no valid signature")
         try:
-            fields = json.loads(message)
+            fields = json.loads(message, parse_float=ExactNumber)
+            payload = write_json(fields.get("payload") if isinstance(fields, dict) else None)
         except (ValueError, RecursionError):
             fields = None
         match fields:
@@ -75,7 +96,7 @@ class Commands:
             ):
                 if self._keys and fields.get("device") != self._settings.device:
                     raise RejectedError("it is for another device")
-                return Command((expires_at, own_id), name, fields.get("payload"))
+                return Command((expires_at, own_id), name, payload)
         raise RejectedError("it is not a valid command")
 
     def _check_expiry(self, command: Command, deadline_ms: int | None) -> None:
@@ -102,7 +123,7 @@ class Commands:
         # This is on disk before the program starts. After a power cut, no one can know whether
         # the program has acted, so it is reported as interrupted and never started again.
         self._store.begin_run(command.run, make_reply("running"))
-        payload = json.dumps(command.payload, ensure_ascii=False).encode(errors="replace") + b"\n"
+        payload = command.payload.encode(errors="replace") + b"\n"
         try:
             result = run_program(program, payload, self._settings.command_seconds)
         except OSError as error:

@@ -120,6 +120,14 @@ def test_status_and_output_become_the_reply(own_broker, agent):
     assert agent.runs()[-1] == "off"
 
 
+def test_the_program_gets_numbers_with_their_digits(own_broker, agent):
+    agent.start(own_broker.port)
+    payload = '{"sum": 12345678901234567.89, "é": [0.10000000000000000001, 7, "1.0", {}, null]}'
+    body = f'{{"id": "c", "name": "note", "expires_s": 900, "payload": {payload}}}'
+    assert own_broker.api("POST", "/v1/devices/car/commands", body.encode())[0] == 201
+    assert outcome(own_broker, "/v1/devices/car/commands/c")[1]["output"] == payload + "\n"
+
+
 def test_a_command_gets_past_a_backlog_on_a_slow_link(own_broker, agent):
     agent.start(1)
     lines = [json.dumps({"n": n, "text": "x" * 8000}) for n in range(10)]
