@@ -97,6 +97,7 @@ def test_another_user_is_told_who_may_speak(own_broker, for_everybody, public_di
     assert "only the broker's user and root" in run(*command, code=3, user=NOBODY)
     own_broker.directory.chmod(0o755)  # Now the socket's own mode is in the way.
     assert "only the broker's user and root" in run(*command, code=3, user=NOBODY)
+    assert "not responding" not in run(*command, code=3, user=NOBODY)
 
 
 def test_a_socket_that_is_none_is_named(public_directory):

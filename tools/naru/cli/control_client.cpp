@@ -26,9 +26,11 @@ size_t append_answer(char* data, size_t size, size_t count, void* target) {
   return size * count;
 }
 
-constexpr const char* not_allowed =
-    "only the broker's user and root can use the control socket: run as one of them, for example "
-    "with sudo";
+Error no_access(const std::string& socket) {
+  return {Errc::unavailable, "no access to " + socket +
+                                 ": only the broker's user and root can use the control socket: "
+                                 "run as one of them, for example with sudo"};
+}
 
 constexpr const char* trial_socket = "./var/naru.sock";  // Of `narud --data ./var`.
 
@@ -40,8 +42,8 @@ int fault_of(const std::string& path) {
 }
 
 Error unreachable(const std::string& socket, CURLcode code, long os_error) {
+  if (os_error == EACCES) return no_access(socket);
   const std::string where = "the broker is not responding on " + socket + ": ";
-  if (os_error == EACCES) return {Errc::unavailable, where + not_allowed};
   if (os_error == ECONNREFUSED) {
     const bool of_trial = socket == trial_socket;
     return {Errc::unavailable, where + "it has stopped; start it " +
@@ -116,9 +118,7 @@ Result<std::string> find_socket(const std::string& given) {
   for (const std::string& path : candidates) {
     const int fault = fault_of(path);
     if (fault == 0) return path;
-    if (fault == EACCES) {
-      return Error{Errc::unavailable, "no access to " + path + ": " + not_allowed};
-    }
+    if (fault == EACCES) return no_access(path);
     tried += (tried.empty() ? "" : ", ") + path;
     if (fault == ENOTSOCK) {
       tried += ": not a socket";
