@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import shutil
 import subprocess
 
 import pytest
@@ -95,6 +96,22 @@ def test_a_repair_keeps_the_records_between_damaged_blob_files(start_broker):
         path.write_bytes(data[:40] + bytes(len(data) - 80) + data[-40:])
     naru(node, "store", "repair", "--data", node.data, "--yes")
     assert stored_numbers(node.start()) == [10, 11, 12]
+
+
+@pytest.mark.unsanitized
+def test_a_repair_advises_if_directories_cannot_be_exchanged(start_broker, tmp_path, monkeypatch):
+    node = start_broker()
+    naru(node, "stream", "set", "kept", "--retention", "30d")
+    stopped(node)
+    like_nfs = "#include <errno.h>\nint renameat2(void) { errno = EINVAL; return -1; }"
+    subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", tmp_path / "nfs.so"],
+                   input=like_nfs, text=True, check=True)
+    with monkeypatch.context() as patch:
+        patch.setenv("LD_PRELOAD", str(tmp_path / "nfs.so"))
+        assert "repair a copy of the data directory" in damage_and_repair(node, b"stream").stderr
+    shutil.copytree(node.data, tmp_path / "copy")
+    naru(node, "store", "repair", "--data", tmp_path / "copy", "--yes")
+    naru(node, "store", "check", "--data", tmp_path / "copy")
 
 
 def test_a_repair_keeps_the_definitions(start_broker):

@@ -130,6 +130,18 @@ Result<void> copy_readable(const storage::RocksLook& from, const std::string& di
 }
 
 // The directories are exchanged in one step, since a start without a store would make an empty one.
+Result<void> exchange_stores(const std::string& copy, const std::string& directory) {
+  if (::renameat2(AT_FDCWD, copy.c_str(), AT_FDCWD, directory.c_str(), RENAME_EXCHANGE) == 0)
+    return {};
+  const int error = errno;
+  const bool is_unsupported = error == EINVAL || error == ENOSYS || error == EOPNOTSUPP;
+  return Error{Errc::io,
+               "cannot replace " + directory + ": " +
+                   (is_unsupported ? "its file system cannot exchange two directories; repair a "
+                                     "copy of the data directory on ext4 or XFS, and use that copy"
+                                   : std::strerror(error))};
+}
+
 Result<void> replace_store(const storage::RocksLook& rows, const std::string& directory,
                            const StoreRepair& repair) {
   const std::string copy = directory + ".repairing";
@@ -137,9 +149,7 @@ Result<void> replace_store(const storage::RocksLook& rows, const std::string& di
   std::filesystem::remove_all(copy, ignored);
   Result<void> step = copy_readable(rows, copy);
   if (step) step = apply_safeguards(copy, repair.gaps);
-  if (step &&
-      ::renameat2(AT_FDCWD, copy.c_str(), AT_FDCWD, directory.c_str(), RENAME_EXCHANGE) != 0)
-    step = Error{Errc::io, "cannot replace " + directory + ": " + std::strerror(errno)};
+  if (step) step = exchange_stores(copy, directory);
   if (step) return broker::backup_files::rename_synced(copy, repair.old_store);
   std::filesystem::remove_all(copy, ignored);
   return step;
