@@ -78,3 +78,17 @@ def test_sub_escapes_for_a_terminal_and_is_exact_in_a_pipe(marked, join):
     line = in_pipe([*sub, "t/#", "--json"]).decode()
     assert not set(line) & set(CONTROLS)
     assert json.loads(line)["payload"] == PAYLOAD.decode()
+
+
+def test_a_sent_command_has_a_tab_only_in_a_pipe(own_broker):
+    naru = [naru_binary(), "--socket", own_broker.api_socket]
+    send = [*naru, "cmd", "send", "car", "unlock", "--id", "c"]
+    assert on_terminal(send).endswith(b"c  queued\n")
+    assert b"c\tqueued\n" in in_pipe(send)
+
+
+def test_a_time_that_never_was_is_no_date(own_broker, join):
+    join(own_broker, V5, "car")
+    state = [naru_binary(), "--socket", own_broker.api_socket, "devices", "state", "car"]
+    assert b"updated_at\t-\n" in in_pipe(state)
+    assert json.loads(in_pipe([*state, "--json"]))["updated_at"] == 0

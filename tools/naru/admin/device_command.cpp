@@ -186,8 +186,9 @@ Outcome run_send(const Invocation& invocation, const SendOptions& options) {
   if (!command) return command.error();
   const bool json = invocation.json;
   if (options.wait) return follow_command(*broker, *command, deadline, json);
-  print_answer(*command, json,
-               member_cell(*command, "id") + "\t" + text_of(*command, "state") + "\n");
+  Table line{{"", ""}};
+  line.add({member_cell(*command, "id"), text_of(*command, "state")});
+  print_answer(*command, json, line.text(output_shape(false)));
   return ExitCode::done;
 }
 

@@ -54,7 +54,9 @@ void print_object(const Json& value, bool json) {
   Json readable = value;
   for (auto& [name, member] : readable.items()) {
     const bool is_time = name.ends_with("_at") || name == "last_seen";
-    if (is_time && member.is_number_unsigned()) member = format_time(member.get<WallMillis>());
+    if (!is_time || !member.is_number_unsigned()) continue;
+    const auto time = member.get<WallMillis>();
+    member = time == 0 ? Json() : Json(format_time(time));  // The API has 0 for "never".
   }
   print_leaves(readable, false);
 }
