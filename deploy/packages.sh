@@ -1,8 +1,20 @@
 # shellcheck shell=bash
-# Reads the lists of Debian packages. Sourced by deploy/run.sh and test/run.sh.
+# Installs lists of Debian packages. The Dockerfile copies this file before the rest of the source,
+# so it must not need another one.
 #
 # A list has one package on each line. A line "a | b" names alternatives for different Debian
 # releases: the first one that apt offers is installed.
+
+as_root() {
+  if [ "$(id -u)" -eq 0 ]; then
+    "$@"
+  elif command -v sudo > /dev/null; then
+    sudo "$@"
+  else
+    echo "${0##*/}: '$*' needs root; run this as root, or install sudo" >&2
+    exit 1
+  fi
+}
 
 is_installed() {
   dpkg-query -W -f='${Status}' "$1" 2> /dev/null | grep -q 'ok installed$'
@@ -36,4 +48,20 @@ choose_packages() {
     done
     echo "$package"
   done
+}
+
+# install_debian_packages LIST...: installs what is missing. It needs root only then. The names of
+# the packages go to stderr, and the progress of apt to stdout.
+install_debian_packages() {
+  local lines missing
+  lines=$(sed '' "$@") || return
+  [ -n "$(missing_packages - <<< "$lines")" ] || return 0
+  # One broken source fails the update, but the others may have all that is needed.
+  as_root apt-get update -q || true
+  # Only now does apt on a fresh machine know which alternatives it offers.
+  mapfile -t missing < <(missing_packages - <<< "$lines" | sort -u)
+  mapfile -t missing < <(choose_packages "${missing[@]}")
+  echo "installing: ${missing[*]}" >&2
+  as_root env DEBIAN_FRONTEND=noninteractive \
+    apt-get install -y -q --no-install-recommends "${missing[@]}"
 }

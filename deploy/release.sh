@@ -47,8 +47,10 @@ PYTHON=/usr/bin/python3
 LOGS=build/test-logs
 # shellcheck source=deploy/build_jobs.sh
 source deploy/build_jobs.sh
-# shellcheck source=test/runner/install.sh
-source test/runner/install.sh
+# shellcheck source=deploy/build_tools.sh
+source deploy/build_tools.sh
+# shellcheck source=deploy/packages.sh
+source deploy/packages.sh
 
 build_archive() {
   local programs=(narud naru naru_drill naru_launcher naru_package_files)

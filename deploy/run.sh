@@ -48,16 +48,6 @@ case $data in /*) ;; *) data=$PWD/$data ;; esac
 
 # ------------------------------------------------------------------- install
 
-as_root() {
-  if [ "$(id -u)" -eq 0 ]; then
-    "$@"
-  elif command -v sudo > /dev/null; then
-    sudo "$@"
-  else
-    die "packages are missing: run this as root once, or install sudo"
-  fi
-}
-
 source "$root/deploy/packages.sh"
 source "$root/deploy/build_jobs.sh"
 source "$root/deploy/build_time.sh"
@@ -72,21 +62,17 @@ explain_other_systems() {
 }
 
 install_packages() {
-  local missing package
+  local list=$root/deploy/packages.txt missing package
   if ! command -v dpkg-query > /dev/null; then explain_other_systems "this is not Debian"; fi
-  mapfile -t missing < <(missing_packages "$root/deploy/packages.txt")
-  if [ ${#missing[@]} -eq 0 ]; then
+  if install_debian_packages "$list"; then
     say "all there"
     return
   fi
-  as_root apt-get update -q
-  mapfile -t missing < <(choose_packages "${missing[@]}")
-  for package in "${missing[@]}"; do
+  mapfile -t missing < <(missing_packages "$list")
+  for package in $(choose_packages "${missing[@]}"); do
     is_offered "$package" || explain_other_systems "this system does not offer the package $package"
   done
-  say "installing: ${missing[*]}"
-  as_root env DEBIAN_FRONTEND=noninteractive \
-    apt-get install -y -q --no-install-recommends "${missing[@]}"
+  die "the packages could not be installed"
 }
 
 # --------------------------------------------------------------------- build

@@ -6,7 +6,7 @@ umask 022
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 here=$root/deploy/agent
 out=${1:-$root/build/packages}
-version=$(sed -n 's/^project(naru VERSION \([0-9.]*\).*/\1/p' "$root/CMakeLists.txt")
+version=$("$root/deploy/release.sh" --version)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 tree=$work/package

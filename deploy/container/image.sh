@@ -11,15 +11,6 @@ source deploy/packages.sh
 
 user_id=10001
 
-install_packages() {
-  local wanted
-  apt-get update -q
-  mapfile -t wanted < <(missing_packages deploy/packages.txt)
-  mapfile -t wanted < <(choose_packages "${wanted[@]}")
-  DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends ca-certificates \
-    "${wanted[@]}"
-}
-
 # One compiler process can take 1.9 GB.
 compile() {
   local jobs
@@ -80,7 +71,7 @@ assemble() {
 }
 
 case ${1:-} in
-  packages) install_packages ;;
+  packages) install_debian_packages deploy/packages.txt <(echo ca-certificates) ;;
   compile) compile ;;
   assemble) assemble "${2:?assemble needs a directory}" "${3:-}" ;;
   *) sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//p}' deploy/container/image.sh; exit 2 ;;

@@ -50,15 +50,8 @@ next_step() {
 }
 
 install_tools() {
-  local package missing=()
-  for package in "g++-$triplet" qemu-user cmake ninja-build pkg-config; do
-    is_installed "$package" || missing+=("$package")
-  done
-  [ "${#missing[@]}" -eq 0 ] && return
-  echo "      installing ${missing[*]}"
-  as_root apt-get update -qq || true
-  as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
-    "${missing[@]}" > /dev/null
+  install_debian_packages <(printf '%s\n' "g++-$triplet" qemu-user cmake ninja-build pkg-config) \
+    > /dev/null
 }
 
 # The libraries of deploy/packages.txt and what the tests want of them.

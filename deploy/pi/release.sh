@@ -1,10 +1,8 @@
 # shellcheck shell=bash
-# Chooses the Debian release to build for. Sourced by build.sh and test.sh.
+# Chooses the Debian release to build for. Sourced by build.sh and test.sh, after ../packages.sh.
 
 own_release=$(sed -n 's/^VERSION_ID="\(.*\)"/\1/p' /etc/os-release)
 mirror=${NARU_PI_MIRROR:-http://deb.debian.org}
-
-as_root() { if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo "$@"; fi; }
 
 suite_of() {
   case $1 in

@@ -10,6 +10,7 @@
 # Needs root or sudo, mosquitto-clients and mmdebstrap.
 set -uo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
+source "$root/deploy/packages.sh"
 source "$root/deploy/pi/release.sh"
 source "$root/deploy/pi/install_package.sh"
 arch=arm64 options=() with_units=1 release=''

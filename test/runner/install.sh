@@ -1,15 +1,14 @@
 # shellcheck shell=bash
 # Installs what the tests need: Debian packages, and into build/ the packages of other registries.
-# Sourced by test/run.sh, and by deploy/release.sh for its packages and Helm.
-# Each step does nothing if its list has not changed.
+# Sourced by test/run.sh. Each step does nothing if its list has not changed.
 
 # shellcheck source=deploy/packages.sh
 source deploy/packages.sh
+# shellcheck source=deploy/build_tools.sh
+source deploy/build_tools.sh
 
-as_root() { if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo "$@"; fi; }
-
-# install_debian_packages LIST...
-install_debian_packages() {
+# install_test_packages LIST...
+install_test_packages() {
   local service missing
   mapfile -t missing < <(missing_packages "$@" | sort -u)
   if command -v npm > /dev/null; then  # The nodejs package of Node's makers contains it.
@@ -26,10 +25,7 @@ install_debian_packages() {
       as_root systemctl mask "$service.service"
     fi
   done
-  as_root apt-get update -qq || return 1
-  mapfile -t missing < <(choose_packages "${missing[@]}")
-  as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
-    "${missing[@]}" > "$LOGS/install.log" 2>&1
+  install_debian_packages <(printf '%s\n' "${missing[@]}") > "$LOGS/install.log" 2>&1
 }
 
 install_node_modules() {
@@ -39,17 +35,6 @@ install_node_modules() {
   rm -rf $to && mkdir -p $to && cp $from/package.json $from/package-lock.json $to/ &&
     (cd $to && npm ci --ignore-scripts --no-audit --no-fund) > "$LOGS/npm.log" 2>&1 &&
     cp $from/package-lock.json $to/node_modules/.package-lock.of
-}
-
-# install_python_packages REQUIREMENTS DIRECTORY [PIP OPTION...]
-install_python_packages() {
-  local from=$1 to=$2
-  shift 2
-  cmp -s "$from" "$to/.of" && return 0
-  echo "installing: $from"
-  rm -rf "$to" &&
-    "$PYTHON" -m pip install --target "$to" --only-binary :all: "$@" -r "$from" \
-      > "$LOGS/pip.log" 2>&1 && cp "$from" "$to/.of"
 }
 
 # install_maven_packages POM DIRECTORY [MAVEN OPTION...]
@@ -73,22 +58,6 @@ install_linearizability_checker() {
     -o "$to/linearizability") > "$LOGS/go.log" 2>&1 && cat $from/* > "$to/.of"
 }
 
-# install_conda_packages DIRECTORY PACKAGE...: for programs that Debian does not have.
-install_conda_packages() {
-  local to=$PWD/$1
-  shift
-  [ "$(cat "$to/.of" 2> /dev/null)" != "$*" ] || return 0
-  install_python_packages test/runner/requirements.txt build/rattler --no-deps || return 1
-  echo "installing: $*"
-  rm -rf "$to" && PYTHONPATH=build/rattler "$PYTHON" test/runner/conda_install.py "$to" "$@" \
-    > "$LOGS/conda.log" 2>&1 && echo "$*" > "$to/.of"
-}
-
-install_deployment_tools() {
-  command -v helm > /dev/null && command -v docker-compose > /dev/null && return 0
-  install_conda_packages build/conda kubernetes-helm=4.2.0 docker-compose
-}
-
 install_actionlint() { install_conda_packages build/actionlint actionlint; }
 
 install_control_plane() {
@@ -106,11 +75,11 @@ install_aws_sdks() {
 }
 
 install_for_basic_tests() {
-  install_debian_packages deploy/packages.txt test/basic_packages.txt && install_kafka build/kafka
+  install_test_packages deploy/packages.txt test/basic_packages.txt && install_kafka build/kafka
 }
 
 install_for_all_tests() {
-  install_debian_packages test/packages.txt &&
+  install_test_packages test/packages.txt &&
     install_node_modules && install_linearizability_checker &&
     install_python_packages test/system/requirements.txt build/python --no-deps &&
     install_python_packages test/system/api/requirements.txt build/schemathesis --no-deps &&
@@ -121,7 +90,7 @@ install_for_all_tests() {
 }
 
 install_tools() {
-  install_debian_packages test/tool_packages.txt && install_deployment_tools &&
+  install_test_packages test/tool_packages.txt && install_deployment_tools &&
     install_actionlint &&
     install_python_packages test/system/containers/requirements.txt build/kubernetes --no-deps &&
     install_python_packages tools/requirements.txt build/linters

@@ -1,0 +1,31 @@
+# shellcheck shell=bash
+# Installs the tools that Debian lacks into build/, from PyPI and conda-forge. Each step does
+# nothing if its list has not changed. Source it in the repository's root, and set PYTHON and the
+# directory LOGS.
+
+# install_python_packages REQUIREMENTS DIRECTORY [PIP OPTION...]
+install_python_packages() {
+  local from=$1 to=$2
+  shift 2
+  cmp -s "$from" "$to/.of" && return 0
+  echo "installing: $from"
+  rm -rf "$to" &&
+    "$PYTHON" -m pip install --target "$to" --only-binary :all: "$@" -r "$from" \
+      > "$LOGS/pip.log" 2>&1 && cp "$from" "$to/.of"
+}
+
+# install_conda_packages DIRECTORY PACKAGE...: for programs that Debian does not have.
+install_conda_packages() {
+  local to=$PWD/$1
+  shift
+  [ "$(cat "$to/.of" 2> /dev/null)" != "$*" ] || return 0
+  install_python_packages deploy/conda_requirements.txt build/rattler --no-deps || return 1
+  echo "installing: $*"
+  rm -rf "$to" && PYTHONPATH=build/rattler "$PYTHON" deploy/conda_install.py "$to" "$@" \
+    > "$LOGS/conda.log" 2>&1 && echo "$*" > "$to/.of"
+}
+
+install_deployment_tools() {
+  command -v helm > /dev/null && command -v docker-compose > /dev/null && return 0
+  install_conda_packages build/conda kubernetes-helm=4.2.0 docker-compose
+}
