@@ -12,6 +12,7 @@ import signal
 import subprocess
 
 import pytest
+from guide_steps import COLUMN_WIDTHS, OPEN_COMMAND_STATES, check_output, step_blocks
 from mobile_link import MobileLink
 from mosquitto_server import Mosquitto
 from narud_server import ROOT, naru_binary, narud_binary, wait_until
@@ -33,9 +34,9 @@ systemctl() {
   if [ -e $unit.pid ]; then kill $(< $unit.pid); rm $unit.pid; flock $unit.lock true; fi
   case "$1 $unit" in
     *start\\ naru)
-      narud --check -c etc/naru/naru.conf || return
+      narud --check -c etc/naru/naru.conf &> check.log || { cat check.log; return 1; }
       launch naru narud -c etc/naru/naru.conf
-      until naru health; do sleep 0.1; done ;;
+      until naru health &> /dev/null; do sleep 0.1; done ;;
     start\\ mosquitto)
       launch mosquitto /usr/sbin/mosquitto -c etc/mosquitto/mosquitto.conf
       until grep -s ' running$' var/log/mosquitto/mosquitto.log; do sleep 0.1; done ;;
@@ -154,15 +155,26 @@ def relay(pi, _start_broker):
     pins = pi.root / "pins"
     pi.append("/pinctrl", f'#!/bin/sh\necho "$@" > {pins}\n')
     (pi.root / "pinctrl").chmod(0o755)
-    _build, _install, listener, users, agent, send, switch = blocks("pi-relay.md", "sh")
-    pi.shell(("" if pi.has_listener else listener) + users + agent)
+    page = (ROOT / "deploy/guide/pi-relay.md").read_text()
+    # Each check sends a reading. naru prints a notice if the agent has not connected yet.
+    varying = {r"version \d+": "version COUNT", r"(?m)^naru: .*\n": ""}
+    varying = COLUMN_WIDTHS | OPEN_COMMAND_STATES | varying
+
+    def follow(*steps):
+        for step in steps:
+            printed = pi.shell(step_blocks(page, step, "sh"))
+            check_output(printed, pi.local(step_blocks(page, step, "text")), varying)
+
+    if not pi.has_listener:
+        follow(4)
+    follow(5, 6)
     pi.has_listener = True
 
     def check():
         viewer = pi.log_in("viewer", "secret3")
         viewer.subscribe("vehicles/+/telemetry", 1)
         pins.write_text("")
-        assert "21.5" in pi.shell(send + switch)
+        follow(7, 8)
         assert pins.read_text() == "set 17 op dh\n"
         assert viewer.take().topic == "vehicles/sensor1/telemetry"
 

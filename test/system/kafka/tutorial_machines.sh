@@ -71,7 +71,7 @@ apt-get() {
 systemctl() {
   case $* in
     daemon-reload) ;;
-    "reload naru") naru config reload ;;
+    "reload naru") naru config reload > /dev/null ;;
     "restart --no-block naru") stop_service && start_service ;;
     "start naru") start_service && await_service ;;
     "stop naru") stop_service ;;

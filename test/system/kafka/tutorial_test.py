@@ -1,20 +1,19 @@
 """The commands of deploy/guide/tutorial.md and backup.md work, on three loopback addresses.
 
-tutorial_machines.sh replaces SSH, apt and systemd. Step 1 builds, and is not run here.
+tutorial_machines.sh replaces SSH, apt and systemd. Step 1 builds, and is not run here. Each other
+step must print what its page shows.
 """
 
-import contextlib
 import os
 import pathlib
 import pwd
 import re
 import shlex
 import shutil
-import signal
-import subprocess
 import tempfile
 
 import pytest
+from guide_steps import COLUMN_WIDTHS, OPEN_COMMAND_STATES, check_output, run_steps, step_blocks
 from narud_server import ROOT, naru_binary, narud_binary
 from ports import free_port
 
@@ -24,14 +23,18 @@ TUTORIAL = "".join((GUIDE / f"tutorial{part}.md").read_text()
 BACKUP = (GUIDE / "backup.md").read_text().replace("monday", "tuesday")  # Step 8 has used monday.
 MACHINES = pathlib.Path(__file__).resolve().with_name("tutorial_machines.sh")
 PATIENCE_SECONDS = 150
-# What each step promises to print.
-OUTPUT = {
-    3: r"health\tgreen",
-    4: r"speed\W+48.*not authorized.*\nrefused\n.*\nrefused\n",
-    5: r'car-0001 \{"speed": 48\}',
-    6: r'"state":"succeeded"',
-    7: r"=> 3",
-    9: r"succeeded.*health\tgreen",
+# What depends on the run, or on the load of the machine.
+VARYING = {
+    **COLUMN_WIDTHS,
+    **OPEN_COMMAND_STATES,
+    r"\b[0-9a-f]{64}\b": "CERTIFICATE_ID",
+    r"(?m)^\d+ 127\.0\.0\.\d:\d+ .*": "NODE",  # Leaders are still moving.
+    r"(?m)^(main telemetry) .*": r"\1 PROGRESS",
+    r"(?m)^(files|bytes|version) \d+$": r"\1 COUNT",
+    r"@\[[\d.]+\]": "@[UNIX_SECONDS]",
+    r"(?m)^directory \S*/backup/": "directory /backup/",
+    # kcat's notices, and naru's errors while a loop waits. The wording of a TLS error varies too.
+    r"(?m)^(%|naru: (?!set device_ca|the broker refused the message)).*\n": "",
 }
 
 
@@ -86,28 +89,20 @@ class Site:
         }
 
     def follow(self, steps, afterwards=""):
-        """Runs the steps in one shell, checks their output, and ends all that they started."""
-        script = "".join(f"exec &> step-{n}.log\n{blocks(TUTORIAL, f'{n}.')}" for n in steps)
-        script = self.adapt(f"{script}exec &> step-last.log\n{afterwards}")
-        with subprocess.Popen(
-            ["bash", "-ec", f"source {shlex.quote(str(MACHINES))}\n{script}"],
-            cwd=self.workstation,
-            env=self.environment(),
-            stdin=subprocess.DEVNULL,
-            start_new_session=True,
-        ) as shell:
-            try:
-                assert shell.wait(PATIENCE_SECONDS) == 0
-            finally:
-                with contextlib.suppress(ProcessLookupError):
-                    os.killpg(shell.pid, signal.SIGKILL)
-                for log in sorted(self.directory.glob("*/*.log")):
-                    print(f"--- {log}\n{log.read_text()[-2000:]}")
-        for step in OUTPUT.keys() & steps:
-            assert re.search(OUTPUT[step], self.output(step), re.DOTALL | re.IGNORECASE), step
-
-    def output(self, step):
-        return (self.workstation / f"step-{step}.log").read_text()
+        """Runs the steps in one shell, and checks their output. Returns that of `afterwards`."""
+        scripts = {number: step_blocks(TUTORIAL, number, "sh") for number in steps}
+        scripts = {"machines": f"source {shlex.quote(str(MACHINES))}"} | {
+            name: self.adapt(script) for name, script in (scripts | {"last": afterwards}).items()
+        }
+        try:
+            printed = run_steps(scripts, self.workstation, self.environment(), PATIENCE_SECONDS)
+        finally:
+            for log in sorted(self.directory.glob("*/*.log")):
+                print(f"--- {log}\n{log.read_text()[-2000:]}")
+        for number in steps:
+            shown = self.adapt(step_blocks(TUTORIAL, number, "text"))
+            check_output(printed[number], shown, VARYING)
+        return printed["last"]
 
 
 @pytest.fixture
@@ -120,7 +115,7 @@ def site(kafka):
 @pytest.mark.smoke
 def test_a_car_reports_to_kafka_and_is_unlocked_and_the_cluster_is_restored(site):
     empty, restore, start, release = map(shlex.quote, block_list(BACKUP, "Restoring a cluster"))
-    site.follow(
+    output = site.follow(
         [2, 3, 4, 5, 6, 8],
         f"""naru cmd send car-0002 lock --id pending --expires 1h
         ssh root@10.0.0.1 {shlex.quote(block_list(BACKUP, "Taking a backup")[1])}
@@ -135,14 +130,14 @@ def test_a_car_reports_to_kafka_and_is_unlocked_and_the_cluster_is_restored(site
     assert len(list(site.workstation.glob("monday/node-*"))) == 3
     assert "sink kafka" in (site.workstation / "fleet.conf").read_text()
     assert "retention" in (site.workstation / "naru.conf").read_text()
-    assert re.search(r"settled.*pending.*green.*rental-1", site.output("last"), re.DOTALL)
+    assert re.search(r"settled.*pending.*green.*rental-1", output, re.DOTALL)
 
 
 def test_all_steps_and_a_restore_of_one_node(site):
     steps = [int(number) for number in re.findall(r"^## (\d+)\.", TUTORIAL, re.MULTILINE)]
     restore = blocks(BACKUP, "Restoring a node")
     restore = restore.replace(" --hold-commands", "")  # A replica.
-    site.follow(
+    output = site.follow(
         steps[1:],
         f"""ssh root@10.0.0.1 {shlex.quote(block_list(BACKUP, "Taking a backup")[0])}
         naru ca issue car-0002 --template car
@@ -155,7 +150,7 @@ def test_all_steps_and_a_restore_of_one_node(site):
         naru cmd show car-0001 drill
         naru ca list""",
     )
-    assert site.output("last").split("green")[-1].count("car-0002") == 1, "issued after the backup"
-    assert "succeeded" in site.output("last")
-    assert "revoked" in site.output("last")
+    assert output.split("green")[-1].count("car-0002") == 1, "issued after the backup"
+    assert "succeeded" in output
+    assert "revoked" in output
     assert not (site.directory / "127.0.0.2/var/lib/naru/rolled_back").exists(), "the start took it"
