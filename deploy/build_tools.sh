@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Installs the tools that Debian lacks into build/, from PyPI and conda-forge. Each step does
+# Installs the tools that Debian lacks into build/, from PyPI, npm and conda-forge. Each step does
 # nothing if its list has not changed. Source it in the repository's root, and set PYTHON and the
 # directory LOGS.
 
@@ -12,6 +12,16 @@ install_python_packages() {
   rm -rf "$to" &&
     "$PYTHON" -m pip install --target "$to" --only-binary :all: "$@" -r "$from" \
       > "$LOGS/pip.log" 2>&1 && cp "$from" "$to/.of"
+}
+
+# install_node_packages SOURCE DIRECTORY: SOURCE has package.json and its lock file.
+install_node_packages() {
+  local from=$1 to=$2
+  cmp -s "$from/package-lock.json" "$to/node_modules/.package-lock.of" && return 0
+  echo "installing: $from/package.json"
+  rm -rf "$to" && mkdir -p "$to" && cp "$from/package.json" "$from/package-lock.json" "$to/" &&
+    (cd "$to" && npm ci --ignore-scripts --no-audit --no-fund) > "$LOGS/npm.log" 2>&1 &&
+    cp "$from/package-lock.json" "$to/node_modules/.package-lock.of"
 }
 
 # install_conda_packages DIRECTORY PACKAGE...: for programs that Debian does not have.

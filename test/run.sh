@@ -28,6 +28,7 @@ STAGES=(
   "format            | clang-format of every C++ file"
   "lint              | clang-tidy, ruff, mypy and shellcheck of new files"
   "dashboard         | Prettier, tsc and ESLint; the committed bundle matches its source"
+  "site              | the guide builds into a site without a broken link; Chromium uses it"
   "build-release     | the release build; with --ci, a warning is an error"
   "build-basic       | the part of the release build that a run without an option needs"
   "fuzz-targets      | the fuzz targets compile"
@@ -90,7 +91,7 @@ STAGES=(
   "soak              | half load, with one line of figures a minute"
 )
 
-SOURCE_CHECKS="tidy format lint dashboard"
+SOURCE_CHECKS="tidy format lint dashboard site"
 SIMULATORS="simulator cluster-simulator replica-simulator operator-simulator"
 PRODUCT_TESTS="unit $SIMULATORS system browser kill-loop power-loop kafka"
 QUICK="$SOURCE_CHECKS build-release unit system"

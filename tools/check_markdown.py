@@ -12,7 +12,7 @@ import itertools
 import os
 import re
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 # Folders that hold no source. Hidden folders are skipped too.
@@ -39,15 +39,19 @@ def prose_lines(page: Path) -> list[str]:
     return FENCE.sub(lambda block: "\n" * block[0].count("\n"), text).split("\n")
 
 
+def heading_ids(headings: Iterable[str]) -> Iterator[str]:
+    """Returns the ids that GitHub gives to the headings of a page. It numbers repeated ones."""
+    counts: collections.Counter[str] = collections.Counter()
+    for heading in headings:
+        name = re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")
+        yield f"{name}-{counts[name]}" if counts[name] else name
+        counts[name] += 1
+
+
 @functools.cache
 def anchors(page: Path) -> set[str]:
-    """Returns the ids that GitHub gives to the headings. It numbers repeated ones."""
-    counts = collections.Counter(
-        re.sub(r"[^\w -]", "", heading[1].lower()).replace(" ", "-")
-        for line in prose_lines(page)
-        if (heading := re.match(r"#+ (.*)", line))
-    )
-    return {f"{name}-{n}" if n else name for name, count in counts.items() for n in range(count)}
+    matches = (re.match(r"#+ (.*)", line) for line in prose_lines(page))
+    return set(heading_ids(match[1] for match in matches if match))
 
 
 def check_structure(lines: list[str]) -> Iterator[Problem]:

@@ -28,15 +28,6 @@ install_test_packages() {
   install_debian_packages <(printf '%s\n' "${missing[@]}") > "$LOGS/install.log" 2>&1
 }
 
-install_node_modules() {
-  local from=test/system/interop/mqttjs to=build/mqttjs
-  cmp -s $from/package-lock.json $to/node_modules/.package-lock.of && return 0
-  echo "installing: MQTT.js"
-  rm -rf $to && mkdir -p $to && cp $from/package.json $from/package-lock.json $to/ &&
-    (cd $to && npm ci --ignore-scripts --no-audit --no-fund) > "$LOGS/npm.log" 2>&1 &&
-    cp $from/package-lock.json $to/node_modules/.package-lock.of
-}
-
 # install_maven_packages POM DIRECTORY [MAVEN OPTION...]
 install_maven_packages() {
   local from=$1 to=$2
@@ -80,7 +71,8 @@ install_for_basic_tests() {
 
 install_for_all_tests() {
   install_test_packages test/packages.txt &&
-    install_node_modules && install_linearizability_checker &&
+    install_node_packages test/system/interop/mqttjs build/mqttjs &&
+    install_linearizability_checker &&
     install_python_packages test/system/requirements.txt build/python --no-deps &&
     install_python_packages test/system/api/requirements.txt build/schemathesis --no-deps &&
     tools/dashboard install > "$LOGS/npm.log" 2>&1 &&
@@ -91,7 +83,7 @@ install_for_all_tests() {
 
 install_tools() {
   install_test_packages test/tool_packages.txt && install_deployment_tools &&
-    install_actionlint &&
+    install_actionlint && deploy/site/build.sh --install &&
     install_python_packages test/system/containers/requirements.txt build/kubernetes --no-deps &&
     install_python_packages tools/requirements.txt build/linters
 }

@@ -14,12 +14,13 @@ DEPLOYMENT=test/system/containers
 BUILDAH=test/system/containers/buildah_test.py
 ARCHIVE=test/system/archive
 DEMO=test/system/demo
+SITE=test/system/guide_site
 SINKS=test/system/sinks
 WHOLE_FLEET=test/system/whole_fleet
 # The system tests that have no stage of their own.
 FUNCTIONAL=(test/system --ignore "$KAFKA" --ignore "$FAULTS" --ignore "$REPLICATED_FAULTS"
   --ignore "$UPGRADE" --ignore "$BROWSER" --ignore "$DEPLOYMENT" --ignore "$SINKS"
-  --ignore "$WHOLE_FLEET" --ignore "$ARCHIVE" --ignore "$DEMO")
+  --ignore "$WHOLE_FLEET" --ignore "$ARCHIVE" --ignore "$DEMO" --ignore "$SITE")
 # A run without an option builds these programs, and runs these system tests.
 BASIC_PROGRAMS=(narud naru naru_unit naru_sim naru_kill_loop)
 BASIC_TESTS=(
@@ -78,6 +79,8 @@ stage_format() {
 stage_lint() { build/actionlint/bin/actionlint && run_counting tools/lint; }
 
 stage_dashboard() { tools/dashboard check; }
+
+stage_site() { run_pytest 0 $SITE; }
 
 # ---- unit tests and simulation
 
