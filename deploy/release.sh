@@ -84,6 +84,7 @@ build_chart() {
 
 mkdir -p "$dist" $LOGS
 install_debian_packages deploy/packages.txt deploy/archive/packages.txt
+[[ ${targets[*]} != *archive-* ]] || deploy/site/build.sh
 for target in "${targets[@]}"; do
   echo "== $target"
   case $target in

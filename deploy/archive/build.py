@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Pack a finished build as an archive that needs no library of the host, and print its path.
 
-deploy/release.sh builds the programs and calls this. The archive's directory has:
+deploy/release.sh builds the programs and the site, and calls this. The archive's directory has:
 
     install.sh                  sets up the service
     naru-agent_*.deb            the device agent, so that a Pi needs only this archive
@@ -11,6 +11,7 @@ deploy/release.sh builds the programs and calls this. The archive's directory ha
     lib/naru/runtime/libraries  every library that they load
     lib/naru/runtime/*          CAs, time zones, a locale, OpenSSL's configuration and modules
     share/doc/naru/bundled      the version and licence of each Debian package in the runtime
+    share/doc/naru/site         the guide as a site, from deploy/site/build.sh
     etc, lib, share             the other files of the Debian package
 """
 
@@ -178,6 +179,7 @@ def main() -> None:
         bundle_libraries(runtime, target, triplet)
         bundle_data(runtime, host)
         write_credits(tree / "share/doc/naru/bundled", [target, host])
+        shutil.copytree(HERE.parents[1] / "build/site", tree / "share/doc/naru/site")
         pack(tree, arguments.output / f"{name}.tar.gz")
     print(arguments.output / f"{name}.tar.gz")
 

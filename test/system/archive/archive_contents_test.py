@@ -44,6 +44,13 @@ def test_each_bundled_package_has_its_version_and_licence(unpacked):
             assert any((bundled / "common-licenses").glob(f"{name}*")), package
 
 
+def test_the_archive_has_the_guide_as_a_site(unpacked):
+    """test/system/guide_site tests the site itself."""
+    site = unpacked / "share/doc/naru/site"
+    assert (site / "index.html").is_file()
+    subprocess.run(["diff", "-r", ROOT / "build/site", site], check=True)
+
+
 def test_the_demo_runs_without_root_through_a_link(unpacked):
     with tempfile.TemporaryDirectory() as home:
         shutil.chown(home, NOBODY["user"])
