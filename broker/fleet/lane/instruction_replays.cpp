@@ -10,7 +10,6 @@
 #include "broker/session/hop/state_request.hpp"
 #include "broker/session/topics/aws_topics.hpp"
 #include "broker/text/take_until.hpp"
-#include "storage/base/features_3.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
