@@ -67,7 +67,7 @@ void Replication::commit_directory(const cluster::Directory& directory) {
 }
 
 // The preferred leader campaigns first. The order of the others differs from lane to lane, so they
-// share the lanes of a dead node. A witness comes last.
+// share the lanes of a dead node. A node with a slow disk and a witness come last.
 void Replication::rank_replicas() {
   for (GroupId id = 0; id < cluster::group_count; ++id) {
     std::vector<MemberNumber> others = directory_.groups[id].replicas;
@@ -77,8 +77,8 @@ void Replication::rank_replicas() {
     if (id % 2 == 1) std::ranges::reverse(others);
     const auto place =
         static_cast<unsigned>(std::ranges::find(others, settings().self()) - others.begin());
-    const unsigned rank = settings().is_witness ? 4 : home == settings().self() ? 0 : 1 + place;
-    replicas_.touch(id).group.set_rank(rank);
+    const unsigned rank = is_ranked_as_slow_ ? 3 : home == settings().self() ? 0 : 1 + place;
+    replicas_.touch(id).group.set_rank(settings().is_witness ? 4 : rank);
   }
 }
 
@@ -119,7 +119,8 @@ void Replication::receive(MemberNumber from, GroupId id, peer::Message& message,
       receiver_.on(from, id, std::move(each.chunk), shift, std::move(each.payloads));
     } else if constexpr (std::is_same_v<Kind, peer::SnapshotAck>) {
       sender_.on(from, each, directory_);
-    } else if constexpr (std::is_same_v<Kind, peer::Report> || std::is_same_v<Kind, peer::Rests>) {
+    } else if constexpr (std::is_same_v<Kind, peer::Report> || std::is_same_v<Kind, peer::Rests> ||
+                         std::is_same_v<Kind, peer::DiskTime>) {
       reports_.on(from, std::move(each));
     } else if constexpr (std::is_same_v<Kind, peer::Damaged>) {
       replicas_.touch(id).damage_reported_at[from] = host().now();
@@ -204,6 +205,8 @@ bool Replication::tick() {
   }
   replicas_.tick(plans);
   reports_.tick(directory_);
+  const bool is_slow = replicas_.disk_pace().is_slow();
+  if (std::exchange(is_ranked_as_slow_, is_slow) != is_slow) rank_replicas();
   if (plans) {
     restarts_.tick(directory_);
     steering_.tick(directory_);
@@ -288,6 +291,8 @@ ReplicationStatus Replication::status() const {
       status.are_roles_known = false;
     if (cluster::may_lead(directory_, each.number)) status.may_lead.push_back(each.number);
     if (!each.removed && peers_.reaches(each.number)) status.reached.push_back(each.number);
+    if (!each.removed && reports_.has_slow_disk(each.number))
+      status.slow_disks.push_back(each.number);
     if (each.removed && !directory_.roles[each.number - 1u].is_abandoned)
       status.removed.push_back(each.number);
   }

@@ -103,6 +103,7 @@ class Replication {
   ReplicaSteering steering_;
   Controller controller_;
   std::uint64_t quiet_ticks_ = 0;  // Since a group had work, or a peer came or went.
+  bool is_ranked_as_slow_ = false;
 };
 
 }  // namespace naru::broker

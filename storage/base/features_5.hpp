@@ -11,5 +11,7 @@ namespace naru::feature {
 
 // A store without a recorded behaviour has an earlier one.
 inline constexpr Feature implies_behaviour_0_5{5, "behaviour 0.5 without a record"};
+// Lanes leave a node only while a write is stalled, and return at once.
+inline constexpr Feature disk_times{5, "reporting the speed of a disk to peers"};
 
 }  // namespace naru::feature

@@ -111,6 +111,7 @@ std::string_view cluster_state(const std::vector<MemberFacts>& members,
                                  : std::ranges::any_of(members, withholds_lanes);
   if (has_outage) return "outage";
   if (!std::ranges::all_of(members, &MemberFacts::is_reachable)) return "degraded";
+  if (status && !status->slow_disks.empty()) return "degraded";
   const bool is_paused =
       std::ranges::any_of(members, &MemberDetails::is_paused, &MemberFacts::details);
   if (is_paused || is_changing || (status && !follows_plan(*status))) {
@@ -126,6 +127,11 @@ std::string_view cluster_state(const std::vector<MemberFacts>& members,
 std::vector<std::string> replication_problems(const ReplicationStatus& status) {
   if (!status.has_majority) return {minority_problem(status)};
   std::vector<std::string> problems;
+  for (const cluster::MemberNumber each : status.slow_disks) {
+    problems.push_back("the disk of node " + std::to_string(each) +
+                       " has been much slower than the others, so they lead its lanes until it "
+                       "stays fast; check that disk, and what else writes to it");
+  }
   const ReplicaTally tally = tally_replicas(status);
   if (tally.leaderless != 0) {
     problems.push_back(lanes_text(tally.leaderless) +

@@ -15,6 +15,13 @@ void ReplicationEvents::follow(const ReplicationStatus& status) {
   const ReplicationCounts before = std::exchange(logged_, now);
   if (std::exchange(has_majority_, status.has_majority) && !status.has_majority)
     log(Severity::warning, "majority_lost", {{"members_reached", status.reached.size()}});
+  const std::vector<cluster::MemberNumber> slow = std::exchange(slow_disks_, status.slow_disks);
+  for (const cluster::MemberNumber each : status.reached) {
+    const bool is_slow = std::ranges::count(slow_disks_, each) != 0;
+    if (is_slow == (std::ranges::count(slow, each) != 0)) continue;
+    log(is_slow ? Severity::warning : Severity::notice, is_slow ? "disk_slow" : "disk_fast",
+        {{"node", each}});
+  }
   if (now.elections != before.elections)
     log(Severity::notice, "elections", {{"count", now.elections - before.elections}});
   if (now.leader_changes != before.leader_changes) {

@@ -16,6 +16,7 @@ class ReplicationEvents {
 
  private:
   ReplicationCounts logged_;
+  std::vector<cluster::MemberNumber> slow_disks_;
   bool is_lagging_ = false, has_majority_ = false;
 };
 

@@ -64,6 +64,7 @@ class FrameOutbox {
            std::holds_alternative<raft::VoteResponse>(message) ||
            std::holds_alternative<peer::Report>(message) ||
            std::holds_alternative<peer::Rests>(message) ||
+           std::holds_alternative<peer::DiskTime>(message) ||
            std::holds_alternative<peer::Damaged>(message);
   }
   void send(Link link, peer::Frame& frame) {

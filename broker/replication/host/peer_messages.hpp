@@ -225,12 +225,25 @@ struct Replaceable {
   }
 };
 
+// ---- From format version 5 on.
+
+// Follows a Report. See DiskPace.
+struct DiskTime {
+  std::uint32_t write_ms = 0;
+  bool is_slow = false;
+  template <class Archive>
+  void fields(Archive& a) {
+    a(write_ms, is_slow);
+  }
+};
+
 // A message's tag is its position in this list. Append only.
 using Message =
     std::variant<cluster::raft::VoteRequest, cluster::raft::VoteResponse, cluster::raft::Append,
                  cluster::raft::AppendResponse, cluster::raft::TimeoutNow, SnapshotChunk,
                  SnapshotAck, Admit, Describe, Remove, PreferLeader, Name, Report, RestartLanes,
-                 SharedPayload, PayloadMissing, SharingChunk, Rests, Beat, Damaged, Replaceable>;
+                 SharedPayload, PayloadMissing, SharingChunk, Rests, Beat, Damaged, Replaceable,
+                 DiskTime>;
 
 // The messages of all groups for one node.
 struct Frame {

@@ -46,7 +46,8 @@ class ReplicaSet {
   void write() { writer_.write(); }
   bool is_idle() const { return writer_.is_idle(); }
   std::uint64_t ticks() const { return ticks_; }
-  bool is_stalled() const { return writer_.waited() > settings_.raft.election_timeout; }
+  bool is_stalled() const { return writer_.is_stalled(); }
+  DiskPace& disk_pace() { return writer_.pace(); }
   // Returns the index up to which this node has the lane's rows, or 0 if it has no copy.
   raft::Index applied_to_copy(LaneId lane) const {
     return !settings_.is_witness && replicas_[lane].group.is_complete() ? replicas_[lane].applied()

@@ -21,7 +21,8 @@ ReplicaWriter::ReplicaWriter(ReplicationHost& host, const ReplicationSettings& s
       settings_(settings),
       replicas_(replicas),
       deferral_(settings, replicas),
-      compactor_(host, settings, replicas, logs) {}
+      compactor_(host, settings, replicas, logs),
+      pace_(settings.raft.election_timeout, settings.settle_time, host.now()) {}
 
 bool ReplicaWriter::is_idle() const {
   const auto is_behind = [](const Replica& each) { return each.group.commit() > each.applied(); };
@@ -46,9 +47,11 @@ bool ReplicaWriter::admit(const raft::Append& append) {
 
 Duration ReplicaWriter::waited() const { return write_ ? host_.now() - write_->since : Duration{}; }
 
+bool ReplicaWriter::is_stalled() const { return waited() > pace_.stall_time(); }
+
 void ReplicaWriter::write() {
-  const bool purges = compactor_.needs_block();
-  if (write_ || (marked_.empty() && !purges)) return;
+  const bool needs_block = compactor_.needs_block() || pace_.needs_write(host_.now());
+  if (write_ || (marked_.empty() && !needs_block)) return;
   is_marked_.reset();
   received_ = {};
   stores_payloads_ = false;
@@ -67,7 +70,7 @@ void ReplicaWriter::write() {
     next.parts.push_back(std::move(part));
     block.saves.push_back(std::move(save));
   }
-  if (next.parts.empty() && !purges) return;
+  if (next.parts.empty() && !needs_block) return;
   next.shares_messages = applying.has_payloads();
   next.key = compactor_.add_block(block, next.rows);
   if (packing_ == storage::Packing::zstd) next.batches = take_batches(block);
@@ -200,7 +203,11 @@ std::vector<GroupId> ReplicaWriter::on_outcomes(
     const std::vector<storage::CommitOutcome>& outcomes) {
   NARU_CHECK(write_ && outcomes.size() == write_->units);  // They were one batch.
   write_->has_failed = outcomes.back().failure.has_value();
-  if (write_->has_failed) return {};
+  if (write_->has_failed) {
+    pace_.ignore_write();
+    return {};
+  }
+  pace_.on_written(host_.now(), waited());
   const std::vector<Part> parts = std::move(write_->parts);
   std::vector<storage::CommitOutcome> by_lane(write_->order.size());
   for (std::size_t i = 0; i < by_lane.size(); ++i) by_lane[write_->order[i]] = outcomes[i];
@@ -221,6 +228,7 @@ std::vector<GroupId> ReplicaWriter::on_outcomes(
 }
 
 void ReplicaWriter::tick(bool compacts) {
+  pace_.tick(host_.now(), waited());
   if (write_ && write_->has_failed) submit(*write_, true);
   if (!compacts) return;
   deferral_.age_deferred();

@@ -13,6 +13,7 @@
 #include <deque>
 #include <vector>
 
+#include "broker/replication/log/disk_pace.hpp"
 #include "broker/replication/log/entry_deferral.hpp"
 #include "broker/replication/log/log_compactor.hpp"
 
@@ -35,8 +36,10 @@ class ReplicaWriter {
   // Repeats a failed write and compacts the logs. Call several times a second.
   void tick(bool compacts);
 
-  // Returns how long the write in progress has taken, or 0.
-  Duration waited() const;
+  // Returns true if the write in progress has taken so long that other nodes should lead.
+  bool is_stalled() const;
+  DiskPace& pace() { return pace_; }
+  const DiskPace& pace() const { return pace_; }
   bool is_idle() const;
   void compress_blocks(storage::Packing packing) { packing_ = packing; }
   void purge(std::function<void()> done) { compactor_.purge(std::move(done)); }
@@ -66,6 +69,7 @@ class ReplicaWriter {
     std::size_t plain_bytes = 0;  // Of the block, before compression.
   };
 
+  Duration waited() const;  // For the write in progress, or 0.
   bool prepare(Part& part, GroupSave& save, EntryBytes& applying);
   void prepare_work(Replica& replica, Part& part);
   void prepare_entries(Replica& replica, Part& part, EntryBytes& applying);
@@ -81,6 +85,7 @@ class ReplicaWriter {
   std::optional<Write> write_;
   EntryDeferral deferral_;
   LogCompactor compactor_;
+  DiskPace pace_;
   storage::Packing packing_ = storage::Packing::none;
   std::size_t last_units_ = 0;  // Of the previous write; the next is likely to have as many.
   // Set once the write has a chunk with a new payload. Others wait, so that they can borrow it.

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/session/context/planted_fault.hpp"
+#include "storage/base/features_5.hpp"
 
 namespace naru::broker {
 
@@ -29,8 +30,26 @@ void PeerReports::tick(const cluster::Directory& directory) {
     return !peers_.reaches(each.first) || now - received_at_[each.first] > report_lifetime;
   });
   if (settings_.planted != PlantedFault::ignore_cut_link) cuts_.update(directory, reports_, now);
+  compare_disks();
   update_own(directory);
   for (const MemberNumber peer : own_.reached) send(peer, directory);
+}
+
+// Another leader helps only if two replicas are faster. Of two peers, the slower one counts.
+void PeerReports::compare_disks() {
+  std::vector<Duration> times;
+  for (const auto& [member, time] : disk_times_) {
+    if (find(member) != nullptr) times.emplace_back(Millis{time.write_ms});
+  }
+  std::ranges::sort(times);
+  replicas_.disk_pace().compare_with(times.size() < 2 ? std::nullopt
+                                                      : std::optional{times[times.size() / 2]});
+}
+
+bool PeerReports::has_slow_disk(MemberNumber member) const {
+  if (member == settings_.self()) return replicas_.disk_pace().is_slow();
+  const auto found = disk_times_.find(member);
+  return found != disk_times_.end() && found->second.is_slow && find(member) != nullptr;
 }
 
 void PeerReports::update_own(const cluster::Directory& directory) {
@@ -78,6 +97,10 @@ void PeerReports::send(MemberNumber to, const cluster::Directory& directory) {
   }
   outbox_.add(to, cluster::cluster_log, std::move(report));
   if (!rests.groups.empty()) outbox_.add(to, cluster::cluster_log, std::move(rests));
+  if (!directory.supports(feature::disk_times)) return;
+  const DiskPace& pace = replicas_.disk_pace();
+  const auto write_ms = static_cast<std::uint32_t>(pace.write_time() / Millis{1});
+  outbox_.add(to, cluster::cluster_log, peer::DiskTime{write_ms, pace.is_slow()});
 }
 
 void PeerReports::on(MemberNumber from, peer::Report report) {

@@ -33,13 +33,16 @@ class PeerReports {
   void tick(const cluster::Directory& directory);
   void on(MemberNumber from, peer::Report report);
   void on(MemberNumber from, const peer::Rests& rests);
+  void on(MemberNumber from, const peer::DiskTime& time) { disk_times_[from] = time; }
 
   // Returns null unless the member is this node, or is reachable and has reported recently.
   const peer::Report* find(MemberNumber member) const;
+  bool has_slow_disk(MemberNumber member) const;  // See DiskPace.
   MemberNumber yields_to() const { return cuts_.yields_to(); }
 
  private:
   void update_own(const cluster::Directory& directory);
+  void compare_disks();
   void send(MemberNumber to, const cluster::Directory& directory);
 
   ReplicationHost& host_;
@@ -52,6 +55,7 @@ class PeerReports {
   peer::Report own_;  // Without contacts.
   Reports reports_;
   std::map<MemberNumber, Instant> received_at_;
+  std::map<MemberNumber, peer::DiskTime> disk_times_;  // Valid while find() has a report.
   Instant send_at_;
   Instant short_until_;  // own_.shortage does not fall before then.
 };

@@ -59,8 +59,10 @@ void ReplicaSteering::steer(GroupId id, const cluster::Directory& directory) {
     replicas_.touch(id).group.change_configuration(std::move(*next), host_.now());
     return;
   }
-  // A lane that a witness leads is served by nobody, so it does not wait for its turn.
-  if (transfer_load_ >= transfers_per_tick && !settings_.is_witness) return;
+  // A lane is served by nobody on a witness, and badly on a slow disk, so it need not wait its
+  // turn.
+  const bool is_urgent = settings_.is_witness || reports_.has_slow_disk(settings_.self());
+  if (transfer_load_ >= transfers_per_tick && !is_urgent) return;
   if (const MemberNumber to = successor(id, directory)) {
     replicas_.touch(id).group.transfer(to, host_.now());
     // A lane that this node could go on serving is in no hurry, and counts by its size.
@@ -111,8 +113,8 @@ std::optional<raft::Configuration> ReplicaSteering::next_configuration(
 
 unsigned ReplicaSteering::handicap(GroupId id, MemberNumber voter,
                                    const cluster::Directory& directory) const {
-  // These are above any shortage.
-  constexpr unsigned of_damage = 256, of_witness = 257, of_stepping_aside = 258;
+  // A shortage lies between the first two.
+  constexpr unsigned of_slow_disk = 1, of_damage = 257, of_witness = 258, of_stepping_aside = 259;
   if (steps_aside(reports_, voter)) return of_stepping_aside;
   const peer::Report* const report = reports_.find(voter);
   if (id == cluster::cluster_log || voter > directory.roles.size()) return 0;
@@ -120,7 +122,8 @@ unsigned ReplicaSteering::handicap(GroupId id, MemberNumber voter,
   if (voter == settings_.self() ? replicas_[id].is_damaged
                                 : replicas_[id].is_damaged_on(voter, host_.now()))
     return of_damage;
-  if (report == nullptr || report->shortage == 0) return 0;
+  const unsigned of_speed = reports_.has_slow_disk(voter) ? of_slow_disk : 0;
+  if (report == nullptr || report->shortage == 0) return of_speed;
   // A leader with more space helps only if a majority has it. It would fill the others' disks.
   const raft::Group& group = replicas_[id].group;
   const raft::Configuration& configuration = group.accepts_proposals()
@@ -132,7 +135,8 @@ unsigned ReplicaSteering::handicap(GroupId id, MemberNumber voter,
     return other == nullptr ? voter != settings_.self() && lists(report->reached, each)
                             : other->shortage < report->shortage;
   });
-  return std::cmp_greater_equal(roomier, configuration.majority()) ? report->shortage : 0;
+  return std::cmp_greater_equal(roomier, configuration.majority()) ? of_slow_disk + report->shortage
+                                                                   : of_speed;
 }
 
 // Right after an election, a node with a stalled disk still has every committed entry.

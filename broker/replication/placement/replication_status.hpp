@@ -63,6 +63,7 @@ struct ReplicationStatus {
   std::vector<StuckLane> stuck{};
   cluster::raft::Term highest_term = 0;  // Of all groups.
   ReplicationCounts counts{};
+  std::vector<cluster::MemberNumber> slow_disks{};  // See DiskPace.
   bool operator==(const ReplicationStatus&) const = default;
 };
 

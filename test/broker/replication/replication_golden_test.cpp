@@ -42,7 +42,8 @@ std::vector<peer::Message> sample_messages() {
           peer::Rests{{{256, {3, 900}}}},
           peer::Beat{{{70'000, std::make_shared<const Bytes>("\1data")}}, "rows"},
           peer::Damaged{},
-          peer::Replaceable{3}};
+          peer::Replaceable{3},
+          peer::DiskTime{800, true}};
 }
 
 // The first block of a replica that has one entry.
