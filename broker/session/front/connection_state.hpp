@@ -46,13 +46,11 @@ enum class ReadBlock : std::uint8_t {
   retained_search = 8,
   // Set while a question to acl_http_url is unanswered.
   permissions = 16,
-  // Set when a publish of an MQTT 3 client could not be stored. The connection ends at held_until.
-  disk_full = 32,
   // Set from the loss of a replicated lane's leader until the next one has taken over the session.
   // The connection ends at held_until.
-  failover = 64,
+  failover = 32,
   // Set while a request for a certificate is unanswered.
-  provisioning = 128,
+  provisioning = 64,
 };
 
 // Belongs to ReadGate. The other parts set and clear their own ReadBlock.
@@ -71,8 +69,10 @@ struct ReadState {
   bool is_heavy = false;          // See turn_budget.hpp.
   bool next_has_filters = false;  // The next packet is a long SUBSCRIBE or UNSUBSCRIBE.
   bool next_is_ack = false;       // The next packet is an acknowledgement that the window awaits.
-  Instant last_received;          // The keep-alive counts from here.
-  Instant held_until = Instant::never();  // See ReadBlock::disk_full.
+  // Set when a request of an MQTT 3 client could not be stored; see Disconnector::on_not_stored().
+  bool is_held = false;
+  Instant last_received;                  // The keep-alive counts from here.
+  Instant held_until = Instant::never();  // When a held or suspended connection ends.
   std::unique_ptr<InputRate> rate;        // Null: no rate limit applies.
 };
 

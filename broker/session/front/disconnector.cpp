@@ -134,9 +134,11 @@ void Disconnector::disconnect_if_too_large(Connection& c, std::size_t size_befor
 
 void Disconnector::on_not_stored(Connection& c) {
   if (c.is_v5()) return disconnect(c, ReasonCode::quota_exceeded, not_stored);
-  if (!c.is_live() || c.reading.is_blocked_by(ReadBlock::disk_full)) return;
+  if (!c.is_live() || c.reading.is_held) return;
   ++context_.counters.held_clients;
-  c.reading.block(ReadBlock::disk_full);
+  c.reading.is_held = true;
+  c.reading.unblock(ReadBlock::draining_acks);
+  c.inbound.acks.push({});  // Never ready, so no later PUBACK or PUBREC is sent.
   c.reading.held_until =
       context_.now + (has_disk_space_ ? random_up_to(release_jitter, context_.rng)
                                       : hold_time + random_up_to(hold_jitter, context_.rng));
@@ -147,7 +149,7 @@ void Disconnector::set_disk_space(bool has_space) {
   const bool had_space = std::exchange(has_disk_space_, has_space);
   if (!has_space || had_space) return;
   for (const auto& c : context_.connections) {
-    if (!c->reading.is_blocked_by(ReadBlock::disk_full)) continue;
+    if (!c->reading.is_held) continue;
     c->reading.held_until =
         std::min(c->reading.held_until, context_.now + random_up_to(release_jitter, context_.rng));
     timers_.schedule(*c);

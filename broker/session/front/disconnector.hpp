@@ -43,7 +43,9 @@ class Disconnector {
   void disconnect_if_too_large(Connection& c, std::size_t size_before);
 
   // A request could not be stored and its acknowledgement cannot say so. An MQTT 5 client is
-  // disconnected. An MQTT 3 client is held, unread, and disconnected later, as its back-off.
+  // disconnected. An MQTT 3 client is held, and disconnected later, as its back-off. Meanwhile its
+  // QoS 1 and 2 publishes get no acknowledgement, so it resends them in order. Inbound ignores
+  // those, except for replies and requests of a device. All other packets are handled.
   void on_not_stored(Connection& c);
   // When the disk has space again, held clients are disconnected soon, so that they reconnect.
   void set_disk_space(bool has_space);

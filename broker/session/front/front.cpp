@@ -186,9 +186,7 @@ void Front::on_time(Instant now, StoreMillis store_now, WallMillis wall) {
 void Front::on_deadline(Connection& c) {
   if (!c.is_live()) return handshake_.on_connect_timeout(c);
   // A client that is not being read is not silent.
-  if (c.reading.paused || c.reading.is_blocked_by(ReadBlock::disk_full)) {
-    c.reading.last_received = context_.now;
-  }
+  if (c.reading.paused) c.reading.last_received = context_.now;
   if (c.access.expires_at() != 0 && context_.wall >= c.access.expires_at()) {
     context_.report_denial(c, Denial::Kind::connect, {}, "JWT has expired");
     disconnector_.disconnect(c, ReasonCode::not_authorized, "the token has expired");

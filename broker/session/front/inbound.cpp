@@ -36,6 +36,13 @@ bool has_reached_receive_maximum(const InboundState& state, std::size_t limit) {
          state.acks.ending() + state.storing.size() + state.open_qos2 >= limit;
 }
 
+// The message would overtake one that could not be stored. Replies and requests do not wait for it:
+// they go to the device's lane, which has more space than the streams.
+bool is_left_for_resending(const Connection& c, const TopicClass& topic) {
+  return c.reading.is_held && topic.kind != TopicKind::command_reply &&
+         topic.kind != TopicKind::device_request;
+}
+
 }  // namespace
 
 // ---- PUBLISH -----------------------------------------------------------------------------------
@@ -208,6 +215,13 @@ void Inbound::accept(Connection& c, const mqtt::Publish& p, std::uint32_t delay_
   view.properties = forwarded_properties(p.properties, p.properties_clean, properties_);
   if (!view.properties.empty() || c.gateway) gateways_.stamp(c, view);
   view.payload = p.payload;
+  if (p.qos != Qos::at_most_once && is_left_for_resending(c, topic_)) {
+    // A guard must not rely on the values that it would have replaced. Nobody waits for that.
+    view.qos = 0;
+    if (delay_s == 0)
+      publisher_.report_discarded(view, topic_, route_of(c, context_.settings.place()), {});
+    return;
+  }
   const StoreMillis due_at = delay_s == 0 ? 0 : context_.store_now + std::uint64_t{delay_s} * 1000;
   if (!awaits_release) return publish(c, p.packet_id, view, due_at);
   if (c.is_persistent()) return store_until_release(c, p.packet_id, view, due_at);
@@ -238,7 +252,7 @@ void Inbound::publish(Connection& c, mqtt::PacketId id, const MessageView& view,
   const PacketType type = view.qos == 1 ? PacketType::puback : PacketType::pubrec;
   if (outcome.waits) {
     c.inbound.acks.push({id, type, reason, false});
-    read_gate_.charge_pending(c, outcome.cost.steps);
+    if (!c.reading.is_held) read_gate_.charge_pending(c, outcome.cost.steps);
   } else {
     acknowledge(c, id, type, reason);
   }
@@ -357,6 +371,7 @@ bool Inbound::on_pubrel(Connection& c, mqtt::PacketId id) {
   }
   MessageView view = found->second.message->view();
   classify(c, view.topic);
+  if (is_left_for_resending(c, topic_)) return true;
   const bool is_stored = view.retain || found->second.due_at != 0 || topic_.is_always_stored();
   if (read_gate_.defers_publish(c, view.topic, Qos::exactly_once, is_stored)) return false;
   const auto [message, due_at] = std::move(found->second);

@@ -12,9 +12,7 @@ namespace naru::broker {
 
 bool Resumption::suspend(Connection& c) {
   if (c.is_suspended()) return true;
-  if (!context_.settings.cluster.is_replicated || c.reading.is_blocked_by(ReadBlock::disk_full)) {
-    return false;
-  }
+  if (!context_.settings.cluster.is_replicated || c.reading.is_held) return false;
   c.reading.block(ReadBlock::failover);
   c.reading.held_until = context_.now + wait_max;
   timers_.schedule(c);
@@ -53,7 +51,7 @@ void Resumption::on(const hop::Resumed& resumed) {
   }
   c->reading.unblock(ReadBlock::failover);
   c->reading.last_received = context_.now;
-  if (!c->reading.is_blocked_by(ReadBlock::disk_full)) c->reading.held_until = Instant::never();
+  if (!c->reading.is_held) c->reading.held_until = Instant::never();
   timers_.schedule(*c);
   context_.offer_commands(*c);
   if (c->inbound.unanswered && context_.settings.planted != PlantedFault::drop_requests) {

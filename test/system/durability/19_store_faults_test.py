@@ -168,10 +168,9 @@ def test_a_publisher_of_3_1_1_is_held_until_there_is_room(full_disk_broker, dial
     wait_until(lambda: refuses_sessions(broker), 10, "the notice that the disk is full")
     publisher.publish_unanswered("a", b"held", qos)
     wait_until(lambda: broker.counter("held_clients") == 1, 10, "a held client")
-    with pytest.raises(Missing):
-        publisher.ping()  # Nothing is read.
+    publisher.ping()
     disk.empty()
-    publisher.expect_closed(20)
+    assert publisher.expect_closed(20) == []
     publisher = back(broker, dial, V311, "publisher")
     publisher.publish("a", b"held", qos)
     broker.crash_and_restart()

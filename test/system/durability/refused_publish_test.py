@@ -4,10 +4,10 @@ import contextlib
 import os
 
 import pytest
-from command_devices import report, take_commands
+from command_devices import await_command, report, send_command, take_commands
 from guarded_cars import verdict
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, Server, wait_until
-from raw_mqtt import V5, V311, keep
+from raw_mqtt import V5, V311, Will, keep
 from small_disk import SmallDisk
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="mounts a file system")
@@ -41,6 +41,66 @@ def test_no_guard_relies_on_a_sensor_that_is_held(node, join):
     join(node, V311).publish_unanswered(TELEMETRY, b'{"speed": 0}', 1)
     wait_until(lambda: node.counter("held_clients") == 1, 30)
     assert "speed is not known" in verdict(node, car)
+
+
+def hold(node, client):
+    client.publish_unanswered(TELEMETRY, b'{"fuel": 40}', 1)
+    wait_until(lambda: node.counter("held_clients") == 1, 30)
+
+
+@pytest.mark.parametrize("clean", [True, False])
+@pytest.mark.parametrize("reply_qos", [0, 1])
+def test_a_held_car_still_runs_and_answers_commands(node, join, clean, reply_qos):
+    fill(node, 82)
+    car = join(node, V311, "car", clean=clean)
+    hold(node, car)
+    take_commands(car)
+    send_command(node, "car", "c1")
+    reply_topic = car.take().topic + "/reply"
+    await_command(node, "car", "c1", "delivered")
+    send = car.publish_unanswered if reply_qos else car.publish
+    send(reply_topic, b'{"state": "succeeded"}', reply_qos)
+    await_command(node, "car", "c1", "succeeded")
+    car.ping()
+    assert car.set_aside == [], "no acknowledgement may overtake that of the refused report"
+
+
+def test_the_later_publishes_of_a_held_client_wait_for_their_resending(node, join):
+    fill(node, 82)
+    reader, car = join(node, V5), join(node, V311, "car")
+    reader.subscribe("news", 1)
+    hold(node, car)
+    car.publish_unanswered("news", b"later", 1)
+    car.publish("news", b"end", 0)
+    assert reader.take_until(b"end") == []
+    node.disk.empty()
+    assert car.expect_closed(30) == []
+
+
+def test_no_guard_relies_on_a_value_that_a_held_client_has_tried_to_replace(node, join):
+    fill(node, 82)
+    car = take_commands(join(node, V311, "car"))
+    hold(node, car)
+    report(node, "car", speed=0)
+    assert verdict(node, car) == "sent"
+    car.publish_unanswered(TELEMETRY, b'{"speed": 80}', 1)
+    car.ping()
+    assert "speed is not known" in verdict(node, car)
+
+
+@pytest.mark.parametrize("says_goodbye", [True, False])
+def test_the_end_of_a_held_connection_is_noticed(node, join, says_goodbye):
+    fill(node, 82)
+    reader, car = join(node, V5), join(node, V311, "car", will=Will("gone", b"will"))
+    reader.subscribe("gone", 0)
+    hold(node, car)
+    if says_goodbye:
+        car.disconnect()
+        wait_until(lambda: node.is_disconnected("car"), 30)
+        reader.publish("gone", b"no will", 0)
+    else:
+        car.close()
+    assert reader.take().payload == (b"no will" if says_goodbye else b"will")
 
 
 def test_a_refused_record_is_queued_for_nobody(node, join):
