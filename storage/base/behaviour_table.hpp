@@ -36,6 +36,8 @@ enum class Difference : std::uint8_t {
   missed_start_aborts,   // A campaign aborts if it misses its start by `expires_s`.
   typed_command_asks,    // `naru` asks a person who has typed a command before it gives up data.
   script_asks,           // It also asks a script that runs on a terminal.
+  window_follows_acks,   // The bytes in flight to an MQTT 3.x client are limited; see InFlight.
+  members_get_whole_window,  // max_inflight_messages also replaces a shared subscription's 64.
 };
 
 struct DifferenceRow {
@@ -63,6 +65,8 @@ inline constexpr auto behaviour_table = [] {
       {Difference::missed_start_aborts, release_0_4, newest_behaviour},
       {Difference::typed_command_asks, release_0_4, newest_behaviour},
       {Difference::script_asks, release_0_4, release_0_4},
+      {Difference::window_follows_acks, release_0_5, newest_behaviour},
+      {Difference::members_get_whole_window, release_0_5, newest_behaviour},
   });
 }();
 

@@ -195,8 +195,8 @@ void SimMoves::perform(const words::Write& write) {
 
 void SimMoves::perform(const words::Load& load) {
   const auto store_time = [](WallMillis at) { return at - SimNode::wall_now({}) + 1'000'000; };
-  auto loaded =
-      broker::load_lanes(node_.disk, node_.horizon, node_.id, {load.lanes, {}}, store_time);
+  auto loaded = broker::load_lanes(node_.disk, node_.horizon, nullptr, node_.id, {load.lanes, {}},
+                                   store_time);
   if (!loaded) std::fprintf(stderr, "lanes cannot be read back: %s\n", loaded.error().text.c_str());
   NARU_CHECK(loaded.has_value());
   for (broker::LoadedLane& lane : *loaded) {

@@ -16,6 +16,7 @@
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/log.hpp"
 #include "storage/kv/mem_kv.hpp"
+#include "storage/kv/page_file.hpp"
 #include "storage/kv/rocks_look.hpp"
 #include "storage/kv/synced_file.hpp"
 #include "storage/tables/schema.hpp"
@@ -335,6 +336,7 @@ Result<void> look_at_store(const Config& config, const Clock& clock, bool has_re
                                ": " + error.message() +
                                "; choose another with persistence_location"};
   }
+  store.queue_pages = std::make_unique<storage::PageFile>(config.persistence_location);
   storage::RocksOptions options = rocks_options(config, store);
   options.file_system = file_system;
   options.has_unsynced_log = has_unsynced_writes(config.persistence_location);

@@ -21,6 +21,7 @@
 #include "broker/app/store/store_damage.hpp"
 #include "broker/config/config.hpp"
 #include "broker/fleet/erasure/erasing_store.hpp"
+#include "storage/kv/page_store.hpp"
 #include "storage/kv/rocks_kv.hpp"
 #include "storage/kv/torn_tail.hpp"
 #include "storage/tables/horizon.hpp"
@@ -54,7 +55,8 @@ struct LastRun {
 
 struct NodeStore {
   storage::Horizon horizon;
-  mutable StoreDamage damage;  // Readers report to it.
+  std::unique_ptr<storage::PageStore> queue_pages;  // See QueueEntries.
+  mutable StoreDamage damage;                       // Readers report to it.
   LogGuard log_guard;
   struct {
     ErasureIndex index;

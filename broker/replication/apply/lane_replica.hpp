@@ -42,7 +42,8 @@ struct LaneReplicaContext {
 class LaneReplica final : public StateMachine {
  public:
   LaneReplica(LaneReplicaContext& context, LaneId lane)
-      : context_(context), state_(std::make_unique<LaneState>(lane)) {}
+      : context_(context),
+        state_(std::make_unique<LaneState>(lane, context.settings.queue_pages)) {}
 
   // Recovery fills it before the first entry is applied.
   LaneState& state() { return *state_; }

@@ -36,6 +36,7 @@ struct DeliverySettings {
   // Cleared on a single node without any authentication. No session has an owner there, not even
   // one that was stored before sessions recorded whether their user was authenticated.
   bool authenticates_users = true;
+  bool is_window_configured = false;     // By max_inflight_messages. See InFlight for the defaults.
   std::uint32_t max_inflight_bytes = 0;  // To one client; 0: no limit.
   std::vector<Bytes> lazy_bridges;       // Their local client ids. QoS 0 is queued for them.
 };

@@ -21,6 +21,10 @@
 #include "storage/base/clock.hpp"
 #include "storage/base/fault_switch.hpp"
 
+namespace naru::storage {
+class PageStore;
+}
+
 namespace naru::broker {
 
 enum class PlantedFault : std::uint8_t;  // broker/session/context/planted_fault.hpp
@@ -65,6 +69,7 @@ struct ShardSettings : DeliverySettings {
   WallMillis clears_kept = 60'000;
   Duration will_grace{10'000'000};   // For clients that were connected when the node stopped.
   TextMap<std::size_t> stream_keys;  // The most keys of a stream in one lane.
+  storage::PageStore* queue_pages = nullptr;  // See QueueEntries.
   RuleSnapshot rules;
   FleetSettings fleet;
 

@@ -52,8 +52,8 @@ void negotiate(Connection& c, const mqtt::Connect& connect, const ShardSettings&
     c.as_gateway().bridge_node = mqtt::bridge_node(connect.user_properties).substr(0, node_digits);
     c.gateway->is_granted = settings.cluster.supports(feature::gateways);
   }
-  c.outbound.window.set_size(std::min(terms.receive_maximum, settings.max_inflight));
-  if (settings.max_inflight_bytes != 0) c.outbound.window.limit_bytes(settings.max_inflight_bytes);
+  const std::uint16_t messages = std::min(terms.receive_maximum, settings.max_inflight);
+  c.outbound.window.set_limits(window_limits(settings, messages, c.is_v5(), terms.keep_alive_s));
 }
 
 void write_connack(Connection& c, bool session_present, const ShardSettings& settings,
@@ -73,7 +73,9 @@ void write_connack(Connection& c, bool session_present, const ShardSettings& set
     packet.session_expiry_interval = terms.granted_expiry_s;
   }
   packet.receive_maximum = settings.receive_maximum;
-  packet.maximum_packet_size = settings.max_packet_size;
+  // A packet can have five bytes more, but Paho for Python rejects a CONNACK that says so.
+  constexpr std::uint32_t announced_size_max = 268'435'455;
+  packet.maximum_packet_size = std::min(settings.max_packet_size, announced_size_max);
   packet.topic_alias_maximum = settings.topic_aliases_in;
   Bytes response_information;
   if (terms.wants_response_information) {

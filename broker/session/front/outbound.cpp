@@ -389,6 +389,7 @@ void Outbound::on_ack(Connection& c, PacketType type, const mqtt::Ack& ack) {
 
 void Outbound::on_clean_ack(Connection& c, PacketType type, const mqtt::Ack& ack) {
   OutboundState& state = c.outbound;
+  state.window.note_ack(context_.store_now);
   if (!state.lent.empty() && on_group_ack(c, type, ack)) return;
   const mqtt::PacketId id = ack.packet_id;
   if (type == PacketType::pubrec && !mqtt::is_failure(ack.reason)) return send_pubrel(c, id);

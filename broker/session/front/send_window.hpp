@@ -5,7 +5,7 @@
 // the connection ends, so does the session, and the messages are not kept.
 //
 // Sans-IO. Lives on the connection's shard; not thread-safe. Owned by Connection, by value.
-// Bounded by: the size it is given; a client that leaves its oldest message unacknowledged holds
+// Bounded by: the limits it is given; a client that leaves its oldest message unacknowledged holds
 // up new ones when span_max ids are in between. Spec: MQTT 5.0 sections 4.3, 4.9.
 //
 //   QoS 1   offer -> puback  --on_puback--> free
@@ -13,49 +13,53 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
-#include <memory>
 
 #include "broker/mqtt/types.hpp"
+#include "broker/session/context/in_flight.hpp"
 #include "storage/base/check.hpp"
 #include "storage/base/fifo.hpp"
+#include "storage/base/lazy.hpp"
 
 namespace naru::broker {
 
 class SendWindow {
  public:
-  void set_size(std::uint16_t size) { size_ = size; }
-  // There is no room while the messages in flight have this many bytes or more.
-  void limit_bytes(std::uint32_t limit) {
-    bytes_ = std::make_unique<ByteCount>(ByteCount{limit, 0, {}});
-  }
+  // REQUIRES: nothing was offered yet.
+  void set_limits(const WindowLimits& limits) { limits_ = limits; }
   bool has_room() const {
-    return in_flight_ < size_ && entries_.size() < span_max &&
-           (!bytes_ || bytes_->sum < bytes_->limit);
+    if (!open_.is_allocated()) return limits_.messages != 0;
+    return open_->in_flight.has_room() && open_->entries.size() < span_max;
   }
-  std::size_t in_flight() const { return in_flight_; }
+  std::size_t in_flight() const { return open_->in_flight.messages(); }
+  void note_ack(StoreMillis now) {
+    if (open_.is_allocated()) open_.edit().in_flight.note_ack(now);
+  }
 
   // REQUIRES: has_room(). Ids ascend and start again at 1 behind 65535.
   mqtt::PacketId offer(mqtt::Qos qos, std::size_t bytes = 0) {
     NARU_CHECK(has_room());
-    entries_.push_back(qos == mqtt::Qos::exactly_once ? Awaits::pubrec : Awaits::puback);
-    ++in_flight_;
-    const mqtt::PacketId id = id_at(entries_.size() - 1);
-    if (bytes_) bytes_->sum += bytes_->by_id[id] = bytes;
-    return id;
+    if (!open_.is_allocated()) open_.edit().in_flight = InFlight{limits_};
+    Open& open = open_.edit();
+    const Entry entry{static_cast<std::uint32_t>(bytes),
+                      qos == mqtt::Qos::exactly_once ? Awaits::pubrec : Awaits::puback};
+    open.entries.push_back(entry);
+    open.in_flight.add(static_cast<unsigned>(qos), entry.bytes);
+    return id_at(open.entries.size() - 1);
   }
   // Whether the message with this id waits for an acknowledgement of that type next.
   bool awaits(mqtt::PacketType type, mqtt::PacketId id) const {
     const std::size_t place = place_of(id);
-    return id != 0 && place < entries_.size() && entries_[place] == static_cast<Awaits>(type);
+    return id != 0 && place < open_->entries.size() &&
+           open_->entries[place].awaits == static_cast<Awaits>(type);
   }
   // Each says whether a message with this id waited for it; if not, nothing changes.
   bool on_puback(mqtt::PacketId id) { return finish(id, Awaits::puback); }
   bool on_pubcomp(mqtt::PacketId id) { return finish(id, Awaits::pubcomp); }
   bool on_pubrec(mqtt::PacketId id) {  // Then send PUBREL.
-    Awaits* const entry = find(id);
-    if (entry == nullptr || (*entry != Awaits::pubrec && *entry != Awaits::pubcomp)) return false;
-    *entry = Awaits::pubcomp;
+    Entry* const entry = find(id);
+    if (entry == nullptr || (entry->awaits != Awaits::pubrec && entry->awaits != Awaits::pubcomp))
+      return false;
+    entry->awaits = Awaits::pubcomp;
     return true;
   }
   // The client refused the message with its PUBREC.
@@ -65,37 +69,41 @@ class SendWindow {
   // As mqtt::PacketType numbers them.
   enum class Awaits : std::uint8_t { puback = 4, pubrec = 5, pubcomp = 7, nothing = 0xff };
   static constexpr std::size_t span_max = 32'768;
-  struct ByteCount {
-    std::size_t limit = 0, sum = 0;
-    std::map<mqtt::PacketId, std::size_t> by_id;
+  struct Entry {
+    std::uint32_t bytes;
+    Awaits awaits;
+  };
+  struct Open {
+    Fifo<Entry> entries;  // By id; entries[0] has id first + 1.
+    InFlight in_flight;
+    std::uint16_t first = 0;
   };
 
   mqtt::PacketId id_at(std::size_t place) const {
-    return static_cast<mqtt::PacketId>((first_ + place) % 65'535 + 1);
+    return static_cast<mqtt::PacketId>((open_->first + place) % 65'535 + 1);
   }
-  std::size_t place_of(mqtt::PacketId id) const { return (id - 1u + 65'535u - first_) % 65'535; }
-  Awaits* find(mqtt::PacketId id) {
+  std::size_t place_of(mqtt::PacketId id) const {
+    return (id - 1u + 65'535u - open_->first) % 65'535;
+  }
+  Entry* find(mqtt::PacketId id) {
     const std::size_t place = place_of(id);
-    return id != 0 && place < entries_.size() ? &entries_[place] : nullptr;
+    return id != 0 && place < open_->entries.size() ? &open_.edit().entries[place] : nullptr;
   }
   bool finish(mqtt::PacketId id, Awaits awaited) {
-    Awaits* const entry = find(id);
-    if (entry == nullptr || *entry != awaited) return false;
-    *entry = Awaits::nothing;
-    --in_flight_;
-    if (bytes_) bytes_->sum -= bytes_->by_id.extract(id).mapped();
-    while (!entries_.empty() && entries_.front() == Awaits::nothing) {
-      entries_.pop_front();
-      first_ = static_cast<std::uint16_t>((first_ + 1) % 65'535);
+    Entry* const entry = find(id);
+    if (entry == nullptr || entry->awaits != awaited) return false;
+    entry->awaits = Awaits::nothing;
+    Open& open = open_.edit();
+    open.in_flight.remove(awaited == Awaits::puback ? 1 : 2, entry->bytes);
+    while (!open.entries.empty() && open.entries.front().awaits == Awaits::nothing) {
+      open.entries.pop_front();
+      open.first = static_cast<std::uint16_t>((open.first + 1) % 65'535);
     }
     return true;
   }
 
-  Fifo<Awaits> entries_;              // By id; entries_[0] has id first_ + 1.
-  std::unique_ptr<ByteCount> bytes_;  // Null: no limit.
-  std::uint16_t first_ = 0;
-  std::uint16_t in_flight_ = 0;
-  std::uint16_t size_ = 20;
+  Lazy<Open> open_;  // Most connections never get a message with QoS 1 or 2.
+  WindowLimits limits_;
 };
 
 }  // namespace naru::broker

@@ -29,6 +29,14 @@ void request_instructions(LaneContext& context, const Session& session) {
     context.to_leader_of(lane, request_for_instructions(device));
 }
 
+// The queue checks max_inflight_bytes itself, so that a reload applies to it at once.
+WindowLimits window_of(const ShardSettings& settings, const Presence& presence) {
+  const bool is_v5 = storage::protocol_level(presence.protocol) == 5;
+  WindowLimits window = window_limits(settings, presence.window, is_v5, presence.keep_alive_s);
+  if (!window.follows_acks) window.bytes = 0;
+  return window;
+}
+
 }  // namespace
 
 void LaneClients::make_present(hop::Attach& attach, std::uint64_t epoch) {
@@ -273,7 +281,7 @@ void LaneClients::committed(LaneState& lane, const Bytes& client_id) {
       session.epoch = (*presence)->epoch;
       request_instructions(context_, session);
       context_.notify(&DeviceEvents::on_session_resumed, lane, session);
-      session.queue.attach((*presence)->window);
+      session.queue.attach(window_of(context_.settings, **presence));
       parts_.groups.tell_all(lane, session);
       parts_.queues.touch(lane, session);
     }

@@ -25,7 +25,7 @@ cluster::LaneLog LaneContext::new_log(LaneId id) const {
 }
 
 void LaneContext::begin_lane(LaneId id) {
-  lanes[id] = std::make_unique<LaneState>(id);
+  lanes[id] = std::make_unique<LaneState>(id, settings.queue_pages);
   lanes[id]->log() = new_log(id);
 }
 

@@ -50,6 +50,7 @@ void LaneGroups::on(hop::GroupMember& member) {
     context_.output.hops[context_.settings.place()].emplace_back(
         hop::RoutesAdded{place_of(member.reply), joined});
   }
+  member.window = member_window(context_.settings, member.window);
   session.group->put(std::move(member));
   if (session.group->empty() && doubts_until_ == 0) return end(lane, session);
   parts_.queues.touch(lane, session);
@@ -151,8 +152,8 @@ void LaneGroups::dispatch(LaneState& lane, Session& session) {
       group.forget(number);
       continue;
     }
-    SessionQueue::Entry& entry = session.queue.at(number);
-    if (!entry.message) parts_.queues.fetch(lane, session, number);
+    if (!session.queue.at(number).message) parts_.queues.fetch(lane, session, number);
+    const SessionQueue::Entry& entry = session.queue.at(number);
     if (!entry.message) return;
     if (entry.message->expired(context_.store_now)) {
       ++context_.counters.dropped_expired;

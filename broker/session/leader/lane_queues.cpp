@@ -351,6 +351,7 @@ void LaneQueues::on(const hop::QueueAck& ack) {
                              hop::QueueRelease{session->connection, ack.packet_id});
   }
   touch(lane, *session);
+  session->queue.note_ack(context_.store_now);
   switch (ack.kind) {
     case hop::AckKind::puback: {
       if (!session->queue.on_puback(number)) return;

@@ -11,7 +11,7 @@
 //      +--- given back -----+   its connection or session ended first
 //
 // Sans-IO. Lives on the shard that owns the lane; not thread-safe. Owned by its Session.
-// Bounded by: lent_at_once messages a member; members by the connections and sessions there are.
+// Bounded by: member_window() messages a member; members by the connections and sessions there are.
 // Spec: MQTT 5.0 section 4.8.2.
 #pragma once
 
@@ -45,9 +45,7 @@ class Group {
     std::uint32_t holds = 0;
     std::uint32_t serial = 0;  // Rises in the order of joining.
     bool connected() const { return says.state == MemberState::connected; }
-    bool has_capacity() const {
-      return connected() && holds < std::min(says.window, limits::lent_at_once);
-    }
+    bool has_capacity() const { return connected() && holds < says.window; }
   };
 
   struct Holder {

@@ -101,7 +101,8 @@ struct LaneState::Applier {
       if ((reference.options & lent_flag) != 0) {
         session->lent[reference.number] = {place_of(view.origin)};
       }
-      session->queue.enqueue(reference.number, std::move(entry), reference.subscription_ids);
+      session->queue.enqueue(reference.number, std::move(entry), reference.subscription_ids,
+                             lane.queue_pages_);
       effects.sendable.push_back(reference.session);
     }
   }
@@ -272,7 +273,7 @@ std::uint64_t LaneState::oldest_journal_number() const {
 }
 
 std::unique_ptr<LaneState> LaneState::copy() const {
-  auto lane = std::make_unique<LaneState>(lane_);
+  auto lane = std::make_unique<LaneState>(lane_, queue_pages_);
   lane->devices_ = devices_.copy_rows();
   lane->devices_.apply_deferred();
   for (const auto& [client_id, client] : clients()) {

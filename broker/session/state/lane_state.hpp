@@ -84,7 +84,9 @@ struct Pace {
 
 class LaneState {
  public:
-  explicit LaneState(LaneId lane = 0) : lane_(lane) {}
+  // Long queues keep most of their entries in `queue_pages`, if that is given.
+  explicit LaneState(LaneId lane = 0, storage::PageStore* queue_pages = nullptr)
+      : lane_(lane), queue_pages_(queue_pages) {}
 
   // Applies a committed record; journal_number is of the entry that holds its message, 0 if
   // none. A record that was applied before changes nothing. REQUIRES: index order.
@@ -92,6 +94,7 @@ class LaneState {
              const storage::MessageRef& message, Effects& effects);
 
   LaneId lane() const { return lane_; }
+  storage::PageStore* queue_pages() const { return queue_pages_; }
   cluster::LaneLog& log() { return log_; }
   const cluster::LaneLog& log() const { return log_; }
 
@@ -151,6 +154,7 @@ class LaneState {
   void free_packet_id(std::uint64_t id, const storage::OutboxRow& row);
 
   LaneId lane_ = 0;
+  storage::PageStore* queue_pages_ = nullptr;
   cluster::LaneLog log_;
   boost::unordered_flat_map<SessionNumber, Session*> sessions_;
   boost::unordered_flat_map<std::uint64_t, Outbox> outboxes_;

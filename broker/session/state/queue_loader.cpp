@@ -4,7 +4,7 @@
 
 namespace naru::broker {
 
-void QueueLoader::add(LaneId lane, Session& session, const storage::Reference& reference,
+void QueueLoader::add(const LaneState& lane, Session& session, const storage::Reference& reference,
                       std::uint64_t journal_number, const storage::Origin& origin,
                       std::size_t bytes) {
   SessionQueue& queue = session.queue;
@@ -21,10 +21,11 @@ void QueueLoader::add(LaneId lane, Session& session, const storage::Reference& r
   position.entry.size = static_cast<std::uint32_t>(bytes);
   position.entry.options = reference.options;
   if (reference.number == queue.last() + 1) {
-    append(session, reference.number, std::move(position));
+    append(session, reference.number, std::move(position), lane.queue_pages());
     return;
   }
-  EarlyPositions& early = early_[{lane, session.number}];
+  EarlyPositions& early = early_[{lane.lane(), session.number}];
+  early.pages = lane.queue_pages();
   early.session = &session;
   early.by_number.insert_or_assign(reference.number, std::move(position));
 }
@@ -34,13 +35,15 @@ void QueueLoader::finish(const std::function<void(LaneId, Session&, std::uint64_
     for (auto& [number, position] : early.by_number) {
       if (number <= early.session->queue.last()) continue;  // A later copy came in order.
       skip_to(name.first, *early.session, number);
-      append(*early.session, number, std::move(position));
+      append(*early.session, number, std::move(position), early.pages);
     }
   }
 }
 
-void QueueLoader::append(Session& session, std::uint64_t number, Position position) {
-  session.queue.enqueue(number, std::move(position.entry), std::move(position.subscription_ids));
+void QueueLoader::append(Session& session, std::uint64_t number, Position position,
+                         storage::PageStore* pages) {
+  session.queue.enqueue(number, std::move(position.entry), std::move(position.subscription_ids),
+                        pages);
   ++queued_;
 }
 

@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/session/state/session.hpp"
+#include "broker/session/state/lane_state.hpp"
 #include "storage/tables/message.hpp"
 
 namespace naru::broker {
@@ -25,7 +25,7 @@ namespace naru::broker {
 class QueueLoader {
  public:
   // Call in journal order, after the session's cursor is applied.
-  void add(LaneId lane, Session& session, const storage::Reference& reference,
+  void add(const LaneState& lane, Session& session, const storage::Reference& reference,
            std::uint64_t journal_number, const storage::Origin& origin, std::size_t bytes);
 
   // Appends the positions that arrived early. Before each one, `skip_to` must mark the positions
@@ -42,10 +42,11 @@ class QueueLoader {
   };
   struct EarlyPositions {
     Session* session = nullptr;
+    storage::PageStore* pages = nullptr;
     std::map<std::uint64_t, Position> by_number;
   };
 
-  void append(Session& session, std::uint64_t number, Position position);
+  void append(Session& session, std::uint64_t number, Position position, storage::PageStore* pages);
 
   std::map<std::pair<LaneId, SessionNumber>, EarlyPositions> early_;
   std::uint64_t queued_ = 0;

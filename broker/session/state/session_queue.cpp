@@ -7,12 +7,8 @@
 
 namespace naru::broker {
 
-namespace {
-constexpr std::size_t trim_at = 64;  // Dead entries in front before the rest moves down.
-}  // namespace
-
 void SessionQueue::enqueue(std::uint64_t number, Entry entry,
-                           std::vector<std::uint32_t> subscription_ids) {
+                           std::vector<std::uint32_t> subscription_ids, storage::PageStore* pages) {
   if (number <= last_) return;
   NARU_CHECK(number == last_ + 1);
   Backlog& open = backlog();
@@ -28,7 +24,7 @@ void SessionQueue::enqueue(std::uint64_t number, Entry entry,
   open.reserved_bytes -= std::min<std::uint64_t>(open.reserved_bytes, entry.size);
   if (reserved_ == last_) open.reserved_bytes = 0;
   open.bytes += entry.size;
-  open.entries.push_back(std::move(entry));
+  open.entries.push_back(std::move(entry), pages);
 }
 
 std::uint64_t SessionQueue::skip_to(std::uint64_t number) {
@@ -38,7 +34,7 @@ std::uint64_t SessionQueue::skip_to(std::uint64_t number) {
   for (; last_ + 1 < number; ++missing) {
     Entry lost;
     lost.state = State::done;
-    open.entries.push_back(lost);
+    open.entries.push_back(lost, nullptr);
     ++last_;
     ++open.done_ahead;
   }
@@ -51,7 +47,7 @@ std::uint64_t SessionQueue::skip_to(std::uint64_t number) {
 void SessionQueue::apply(const storage::CursorRow& cursor) {
   const bool was_dirty = dirty_;
   sent_through_ = std::max(sent_through_, cursor.sent_through);
-  if (backlog_->entries.size() == backlog_->head && cursor.acked_through > acked_through_) {
+  if (backlog_->entries.empty() && cursor.acked_through > acked_through_) {
     acked_through_ = cursor.acked_through;  // On a replica or at a start, before the entries.
     last_ = std::max(last_, acked_through_);
     reserved_ = std::max(reserved_, last_);
@@ -82,15 +78,14 @@ std::size_t SessionQueue::waiting() const {
   return stored() + static_cast<std::size_t>(reserved_ - last_);
 }
 
-void SessionQueue::attach(std::uint16_t window) {
+void SessionQueue::attach(const WindowLimits& window) {
   Backlog& open = backlog();
   open.dropped_through = 0;
-  window_ = window;
-  open.in_flight = 0;
-  open.in_flight_bytes = 0;
+  window_ = window.messages;
+  open.in_flight = InFlight{window};
   open.next = acked_through_ + 1;
-  for (std::size_t i = open.head; i < open.entries.size(); ++i) {
-    if (open.entries[i].state == State::sent) open.entries[i].state = State::waiting;
+  for (std::uint64_t number = open.next; number <= open.surely_sent_through; ++number) {
+    if (state_of(number) == State::sent) at(number).state = State::waiting;
   }
 }
 
@@ -98,7 +93,7 @@ void SessionQueue::detach() {
   Backlog& open = backlog();
   open.dropped_through = 0;
   window_ = 0;
-  for (std::size_t i = open.head; i < open.entries.size(); ++i) open.entries[i].message.reset();
+  open.entries.drop_messages();
   if (open.releasing->empty()) open.releasing.reset();
   free_if_idle();
 }
@@ -111,9 +106,10 @@ void SessionQueue::free_if_idle() {
 
 std::uint64_t SessionQueue::next_to_send() const {
   const Backlog& open = *backlog_;
-  if (open.in_flight >= window_ || open.in_flight_bytes >= in_flight_bytes_max) return 0;
+  if (!attached() || !open.in_flight.has_room() || in_flight_bytes() >= in_flight_bytes_max)
+    return 0;
   std::uint64_t number = open.next;
-  while (number <= last_ && at(number).state == State::done) ++number;
+  while (number <= last_ && state_of(number) == State::done) ++number;
   // An id is never given to two open entries: the entry waits until its id is free.
   if (number > last_ || number - acked_through_ > queue_packet_ids) return 0;
   return number;
@@ -123,7 +119,7 @@ bool SessionQueue::has_unsent_through(std::uint64_t number) const {
   // Backwards, because a queue limit leaves a long run of dropped entries at the front.
   const std::uint64_t next = std::max(backlog_->next, acked_through_ + 1);
   for (number = std::min(number, reserved_); number >= next; --number) {
-    if (number > last_ || at(number).state != State::done) return true;
+    if (number > last_ || state_of(number) != State::done) return true;
   }
   return false;
 }
@@ -133,13 +129,17 @@ SessionQueue::Entry& SessionQueue::at(std::uint64_t number) {
 }
 
 bool SessionQueue::is_open(std::uint64_t number) const {
-  return number > acked_through_ && number <= last_ && at(number).state != State::done;
+  return number > acked_through_ && number <= last_ && state_of(number) != State::done;
 }
 
 const SessionQueue::Entry& SessionQueue::at(std::uint64_t number) const {
   NARU_CHECK(number > acked_through_ && number <= last_);
-  const Backlog& open = *backlog_;
-  return open.entries[open.head + static_cast<std::size_t>(number - acked_through_ - 1)];
+  return backlog_->entries.at(static_cast<std::size_t>(number - acked_through_ - 1));
+}
+
+SessionQueue::State SessionQueue::state_of(std::uint64_t number) const {
+  NARU_CHECK(number > acked_through_ && number <= last_);
+  return backlog_->entries.state_at(static_cast<std::size_t>(number - acked_through_ - 1));
 }
 
 const std::vector<std::uint32_t>& SessionQueue::subscription_ids(const Entry& entry) const {
@@ -152,8 +152,7 @@ void SessionQueue::on_sent(std::uint64_t number) {
   if (entry.state == State::waiting) entry.state = State::sent;
   entry.message.reset();
   Backlog& open = backlog();
-  ++open.in_flight;
-  open.in_flight_bytes += entry.size;
+  open.in_flight.add(entry.options & 3u, entry.size);
   open.next = number + 1;
   open.moved_through = std::max(open.moved_through, number);
   open.surely_sent_through = std::max(open.surely_sent_through, number);
@@ -164,7 +163,7 @@ void SessionQueue::on_sent(std::uint64_t number) {
 
 void SessionQueue::may_have_sent(std::uint16_t window) {
   for (std::uint64_t number = acked_through_ + 1; number <= last_ && window != 0; ++number) {
-    if (at(number).state != State::waiting) continue;
+    if (state_of(number) != State::waiting) continue;
     --window;
     if (number <= sent_through_) continue;
     sent_through_ = number;
@@ -246,9 +245,7 @@ std::uint64_t SessionQueue::drop_oldest_waiting() {
 
 // It is no longer on its way.
 void SessionQueue::land(const Entry& entry) {
-  Backlog& open = backlog();
-  --open.in_flight;
-  open.in_flight_bytes -= entry.size;
+  backlog().in_flight.remove(entry.options & 3u, entry.size);
 }
 
 void SessionQueue::finish(std::uint64_t number) {
@@ -265,23 +262,13 @@ void SessionQueue::finish(std::uint64_t number) {
 
 void SessionQueue::trim() {
   Backlog& open = backlog();
-  while (open.head < open.entries.size() && open.entries[open.head].state == State::done) {
-    ++open.head;
+  while (!open.entries.empty() && open.entries.state_at(0) == State::done) {
+    open.entries.pop_front();
     ++acked_through_;
     --open.done_ahead;
   }
   if (open.next <= acked_through_) open.next = acked_through_ + 1;
-  if (open.head == open.entries.size()) {
-    open.entries.clear();
-    open.head = 0;
-    if (open.id_lists.is_allocated()) open.id_lists.edit().clear();
-  } else if (open.head >= trim_at && open.head * 2 >= open.entries.size()) {
-    open.entries.erase(open.entries.begin(),
-                       open.entries.begin() + static_cast<std::ptrdiff_t>(open.head));
-    open.head = 0;
-  }
-  if (open.entries.capacity() > 4 * std::max(open.entries.size(), trim_at))
-    open.entries.shrink_to_fit();
+  if (open.entries.empty() && open.id_lists.is_allocated()) open.id_lists.edit().clear();
 }
 
 storage::CursorRow SessionQueue::take_cursor() {
@@ -302,7 +289,7 @@ storage::CursorRow SessionQueue::cursor() const {
   // Not only up to `next`: after a reconnect that is back at the oldest, and what was said of
   // those behind it still holds.
   for (std::uint64_t number = acked_through_ + 1; number <= open.moved_through; ++number) {
-    const State state = at(number).state;
+    const State state = state_of(number);
     if (state == State::done) cursor.done.push_back(number);
     if (state == State::releasing || state == State::released) cursor.released.push_back(number);
   }

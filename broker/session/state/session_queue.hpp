@@ -7,7 +7,8 @@
 // Sans-IO: no socket, clock, thread, log. Messages that are not in memory are asked for.
 // Lives on:   the shard that owns the lane; not thread-safe.
 // Owned by:   the session, by value. Holds messages only of the first in_flight_bytes_max.
-// Bounded by: what the lane lets in (count, bytes); the window by the client's Receive Maximum.
+// Bounded by: what the lane lets in (count, bytes); its memory by QueueEntries; the window by
+//             InFlight.
 // Spec:       MQTT 5.0 sections 4.3, 4.4, 4.6, 4.9.
 //
 //   number   1 .. acked_through .. next_to_send .. last
@@ -21,6 +22,8 @@
 #include <map>
 #include <vector>
 
+#include "broker/session/context/in_flight.hpp"
+#include "broker/session/state/queue_entries.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/lazy.hpp"
 #include "storage/tables/message.hpp"
@@ -34,16 +37,8 @@ inline constexpr std::uint64_t in_flight_bytes_max = 1u << 20;
 
 class SessionQueue {
  public:
-  enum class State : std::uint8_t { waiting, sent, releasing, released, done };
-
-  struct Entry {
-    std::uint64_t journal_number = 0;
-    storage::MessageRef message;  // Empty when only the journal has it.
-    std::uint32_t size = 0;       // Bytes that count for the session's limit.
-    std::uint32_t ids = 0;        // Place in the list of subscription id lists; 0 = none.
-    std::uint8_t options = 0;     // As in storage::Reference.
-    State state = State::waiting;
-  };
+  using Entry = QueueEntry;
+  using State = QueueEntry::State;
 
   static std::uint16_t packet_id_of(std::uint64_t number) {
     return static_cast<std::uint16_t>(1 + number % queue_packet_ids);
@@ -51,7 +46,9 @@ class SessionQueue {
 
   // ---- durable side, as records are applied ----
   // REQUIRES: numbers come without gaps. A number at or below what is known changes nothing.
-  void enqueue(std::uint64_t number, Entry entry, std::vector<std::uint32_t> subscription_ids);
+  // A long queue keeps most of its entries in `pages`, if that is given.
+  void enqueue(std::uint64_t number, Entry entry, std::vector<std::uint32_t> subscription_ids,
+               storage::PageStore* pages = nullptr);
   // At a start: the numbers before `number` that are missing count as done. Says how many.
   std::uint64_t skip_to(std::uint64_t number);
   // Takes over a committed cursor. What it says is done stays done.
@@ -79,24 +76,22 @@ class SessionQueue {
   std::size_t stored() const;                // Not done, in flight or not.
   std::size_t waiting() const;               // The same with what is being committed.
   bool has_backlog() const { return backlog_.is_allocated(); }
-  std::size_t in_flight() const { return backlog_->in_flight; }
-  std::uint64_t in_flight_bytes() const { return backlog_->in_flight_bytes; }
-  std::size_t size() const { return backlog_->entries.size() - backlog_->head; }
+  std::size_t in_flight() const { return backlog_->in_flight.messages(); }
+  std::uint64_t in_flight_bytes() const { return backlog_->in_flight.bytes(); }
+  std::size_t size() const { return backlog_->entries.size(); }
   std::uint64_t bytes() const { return backlog_->bytes; }  // Of what is stored.
   std::uint64_t promised_bytes() const { return backlog_->bytes + backlog_->reserved_bytes; }
   // Of the oldest entry that is not done; 0 when there is none.
   std::uint64_t oldest_journal_number() const {
-    return backlog_->head == backlog_->entries.size()
-               ? 0
-               : backlog_->entries[backlog_->head].journal_number;
+    return backlog_->entries.empty() ? 0 : backlog_->entries.at(0).journal_number;
   }
 
   // A connection begins: everything not done is to be sent again, oldest first.
-  void attach(std::uint16_t window);
+  void attach(const WindowLimits& window);
   void detach();
   // The client holds a delivery that is not in the queue. It takes a place in the window.
-  void add_orphan() { ++backlog().in_flight; }
-  void finish_orphan() { --backlog().in_flight; }
+  void add_orphan() { backlog().in_flight.add(1, 0); }
+  void finish_orphan() { backlog().in_flight.remove(1, 0); }
   bool attached() const { return window_ != 0; }
 
   // The next number to send, 0 when the window is full or nothing waits. Skips what is done.
@@ -105,6 +100,7 @@ class SessionQueue {
   // REQUIRES: attached().
   bool has_unsent_through(std::uint64_t number) const;
   std::uint64_t reserved() const { return reserved_; }
+  // QueueEntries::at() says how long the reference lasts.
   Entry& at(std::uint64_t number);
   const Entry& at(std::uint64_t number) const;
   const std::vector<std::uint32_t>& subscription_ids(const Entry& entry) const;
@@ -117,6 +113,7 @@ class SessionQueue {
 
   // The number in flight with this packet id; 0 when there is none.
   std::uint64_t find(std::uint16_t packet_id) const;
+  void note_ack(StoreMillis now) { backlog().in_flight.note_ack(now); }
   // Each returns false, and changes nothing, when the entry does not wait for it.
   bool on_puback(std::uint64_t number);
   bool on_pubrec(std::uint64_t number);  // Then commit the cursor, then send PUBREL.
@@ -144,16 +141,14 @@ class SessionQueue {
  private:
   // An offline session with an empty queue has none.
   struct Backlog {
-    std::vector<Entry> entries;  // entries[head] has number acked_through_ + 1.
-    std::size_t head = 0;
+    QueueEntries entries;  // The first has number acked_through_ + 1.
     std::uint64_t next = 1;
     std::uint64_t surely_sent_through = 0;
     std::uint64_t moved_through = 0;    // All that is done, sent or released is at or below it.
     std::uint64_t dropped_through = 0;  // Where find_oldest_waiting() goes on.
     std::uint64_t bytes = 0;
     std::uint64_t reserved_bytes = 0;  // About: a command's do not count.
-    std::size_t in_flight = 0;
-    std::uint64_t in_flight_bytes = 0;
+    InFlight in_flight;
     std::size_t done_ahead = 0;  // Done entries above acked_through_.
     Lazy<std::vector<std::vector<std::uint32_t>>> id_lists;
     Lazy<std::vector<std::uint64_t>> releasing;
@@ -164,6 +159,7 @@ class SessionQueue {
     if (!backlog_.is_allocated()) backlog_.edit().next = acked_through_ + 1;
     return backlog_.edit();
   }
+  State state_of(std::uint64_t number) const;
   void free_if_idle();
   void finish(std::uint64_t number);
   void land(const Entry& entry);

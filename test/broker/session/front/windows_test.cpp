@@ -72,7 +72,7 @@ TEST_CASE("A connection stays within its memory budget", "[session]") {
 
 TEST_CASE("A clean session's window follows both handshakes", "[window]") {
   SendWindow window;
-  window.set_size(2);
+  window.set_limits({2});
   const auto once = window.offer(Qos::at_least_once);
   const auto twice = window.offer(Qos::exactly_once);
   CHECK_FALSE(window.has_room());
@@ -93,7 +93,7 @@ TEST_CASE("A clean session's window follows both handshakes", "[window]") {
 TEST_CASE("A packet id is never in use twice", "[window]") {
   Rng rng{3};
   SendWindow window;
-  window.set_size(10);
+  window.set_limits({10});
   std::set<mqtt::PacketId> open;
   for (int i = 0; i < 150'000; ++i) {
     if (window.has_room() && rng.chance(0.6)) {

@@ -42,7 +42,7 @@ class Taker {
   }
   std::vector<Bytes> digests() {
     storage::Horizon horizon;
-    auto loaded = broker::load_lanes(store_, horizon, 1, {all_lanes(), {}},
+    auto loaded = broker::load_lanes(store_, horizon, nullptr, 1, {all_lanes(), {}},
                                      [](WallMillis) { return StoreMillis{1}; });
     REQUIRE(loaded.has_value());
     forget_what_cannot_come_again(*loaded);

@@ -21,7 +21,7 @@ void enqueue(SessionQueue& queue, std::uint8_t qos) {
 SessionQueue left_behind(std::uint64_t count, std::uint8_t qos) {
   SessionQueue queue;
   for (std::uint64_t number = 1; number <= count; ++number) enqueue(queue, qos);
-  queue.attach(2);
+  queue.attach({2});
   queue.on_sent(1);
   queue.on_sent(2);
   queue.detach();
@@ -44,13 +44,13 @@ TEST_CASE("SessionQueue keeps what a client of QoS 2 may know", "[session][MQTT-
   SessionQueue queue = left_behind(5, 2);
   CHECK(queue.drop_oldest_waiting() == 3);
   CHECK(queue.drop_oldest_waiting() == 4);
-  queue.attach(2);
+  queue.attach({2});
   CHECK(queue.next_to_send() == 1);
 }
 
 TEST_CASE("SessionQueue drops nothing that is on its way to its client", "[session]") {
   SessionQueue queue = left_behind(3, 1);
-  queue.attach(1);
+  queue.attach({1});
   queue.on_sent(1);
   CHECK(queue.drop_oldest_waiting() == 2);
   CHECK(queue.drop_oldest_waiting() == 3);

@@ -20,7 +20,7 @@ TEST_CASE("An offline session's queue takes memory only while it has entries", "
   queue.enqueue(queue.reserve(), {7, nullptr, 10, 0, 1}, {});
   queue.detach();
   REQUIRE(queue.waiting() == 1);
-  queue.attach(5);
+  queue.attach({5});
   REQUIRE(queue.next_to_send() == 41);
   queue.on_sent(41);
   REQUIRE(queue.on_puback(41));

@@ -57,7 +57,7 @@ TEST_CASE("A queue number gives its packet id, and an open id its number", "[que
   CHECK(SessionQueue::packet_id_of(32'767) == 1);
   CHECK(SessionQueue::packet_id_of(32'768) == 2);
   SessionQueue queue = queue_of(40'000, 1);
-  queue.attach(20);
+  queue.attach({20});
   std::uint64_t expected = 0;
   while (expected < 40'000) {
     for (const std::uint64_t number : send_all(queue)) REQUIRE(number == ++expected);
@@ -75,7 +75,7 @@ TEST_CASE("A queue number gives its packet id, and an open id its number", "[que
 TEST_CASE("The window bounds what is in flight", "[queue]") {
   SessionQueue queue = queue_of(5, 1);
   CHECK(queue.next_to_send() == 0);  // Nobody is attached.
-  queue.attach(2);
+  queue.attach({2});
   CHECK(send_all(queue) == Numbers{1, 2});
   CHECK_FALSE(queue.on_pubcomp(1));  // QoS 1 knows no PUBCOMP, and no PUBREC.
   CHECK_FALSE(queue.on_pubrec(1));
@@ -88,14 +88,14 @@ TEST_CASE("The window bounds what is in flight", "[queue]") {
   CHECK(send_all(queue) == Numbers{4});
   queue.detach();
   CHECK(queue.next_to_send() == 0);
-  queue.attach(20);
+  queue.attach({20});
   CHECK(send_all(queue) == Numbers{3, 4, 5});
   CHECK(queue.sent_before(5));
 }
 
 TEST_CASE("QoS 2 goes through its states once, PUBREL after the commit", "[queue]") {
   SessionQueue queue = queue_of(1, 2);
-  queue.attach(5);
+  queue.attach({5});
   CHECK(send_all(queue) == Numbers{1});
   CHECK_FALSE(queue.on_puback(1));
   CHECK_FALSE(queue.on_pubcomp(1));
@@ -119,12 +119,12 @@ TEST_CASE("QoS 2 goes through its states once, PUBREL after the commit", "[queue
 TEST_CASE("A release counts as in flight after a reconnect, and is never sent as PUBLISH",
           "[queue]") {
   SessionQueue queue = queue_of(3, 2);
-  queue.attach(2);
+  queue.attach({2});
   send_all(queue);
   queue.on_pubrec(1);
   queue.apply(queue.take_cursor());
   queue.detach();
-  queue.attach(2);
+  queue.attach({2});
   CHECK(queue.next_to_send() == 1);
   CHECK(queue.at(1).state == State::released);
   CHECK(send_all(queue) == Numbers{1, 2});
@@ -133,7 +133,7 @@ TEST_CASE("A release counts as in flight after a reconnect, and is never sent as
 
 TEST_CASE("An entry waits while its packet id is still open", "[queue]") {
   SessionQueue queue = queue_of(40'000, 1);
-  queue.attach(65'535);
+  queue.attach({65'535});
   std::uint64_t newest = 0;
   for (const std::uint64_t number : send_all(queue)) newest = number;
   CHECK(newest == 32'767);
@@ -155,7 +155,7 @@ TEST_CASE("Reserved numbers can be given back, missing ones be passed over", "[q
   CHECK(queue.skip_to(6) == 3);
   queue.enqueue(6, entry(1), {});
   CHECK(queue.waiting() == 3);
-  queue.attach(10);
+  queue.attach({10});
   CHECK(send_all(queue) == Numbers{1, 2, 6});
   queue.enqueue(6, entry(1), {});  // Again: nothing.
   CHECK(queue.last() == 6);
@@ -164,7 +164,7 @@ TEST_CASE("Reserved numbers can be given back, missing ones be passed over", "[q
 TEST_CASE("What is dropped frees its place and its bytes", "[queue]") {
   SessionQueue queue = queue_of(4, 1);
   CHECK(queue.bytes() == 40);
-  queue.attach(1);
+  queue.attach({1});
   send_all(queue);
   CHECK(queue.drop_oldest_waiting() == 2);
   CHECK(queue.bytes() == 30);
@@ -196,7 +196,7 @@ void random_step(SessionQueue& queue, Rng& rng) {
   const std::uint64_t number = queue.find(SessionQueue::packet_id_of(at));
   switch (rng.below(7)) {
     case 0:
-      queue.attached() ? queue.detach() : queue.attach(std::uint16_t(1 + rng.below(6)));
+      queue.attached() ? queue.detach() : queue.attach({std::uint16_t(1 + rng.below(6))});
       break;
     case 1:
     case 2: {

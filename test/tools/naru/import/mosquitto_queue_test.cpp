@@ -43,7 +43,7 @@ Texts sent_of(const std::vector<MosquittoPlace>& places) {
     queue.enqueue(made.numbers[i], entry, {});
   }
   queue.apply(made.cursor);
-  queue.attach(1000);
+  queue.attach({1000});
   Texts sent;
   while (const std::uint64_t number = queue.next_to_send()) {
     const std::string id = std::to_string(Queue::packet_id_of(number));
