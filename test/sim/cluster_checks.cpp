@@ -22,10 +22,11 @@ constexpr Seconds twice_most{3};  // Until who is taken over has heard of it, wh
 
 // One client id, one connection: who is taken over may not have heard of it yet.
 void ClusterSimulation::check_ids() {
-  const bool all_is_well = all_are_met() && !network_->stands_still(now_) &&
-                           std::ranges::all_of(members_, [this](const auto& each) {
-                             return now_ >= each->disk_stalled_until;
-                           });
+  const bool all_is_well =
+      all_are_met() && !network_->stands_still(now_) &&
+      std::ranges::all_of(members_, [this](const auto& each) {
+        return now_ >= each->disk_stalled_until && now_ >= each->disk_slow_until + each->sync_delay;
+      });
   std::string twice = all_is_well ? clients_->connected_twice() : "";
   if (twice != twice_.client_id) twice_.since = now_;
   twice_.client_id = std::move(twice);

@@ -146,7 +146,7 @@ void ClusterSimulation::crash(Member& member) {
   member.node.reset();
   member.disk.heal();
   member.full_until = Instant::never();
-  member.paused_until = member.disk_stalled_until = {};
+  member.paused_until = member.disk_stalled_until = member.disk_slow_until = {};
   member.down_until = now_ + Millis{static_cast<std::int64_t>(rng_.below(8'000))};
 }
 
@@ -337,7 +337,8 @@ void ClusterSimulation::step() {
     for (std::uint16_t shard = 0; shard < node->shards(); ++shard) {
       if (calm_ || rng_.chance(0.8)) node->turn(shard, now_);
     }
-    if (now_ >= member->disk_stalled_until) node->step_committer(now_, member->sync_time);
+    const Duration delay = now_ < member->disk_slow_until ? member->sync_delay : Duration{};
+    if (now_ >= member->disk_stalled_until) node->step_committer(now_, member->sync_time, delay);
   }
   if (options_.is_replicated) note_leader_changes();
   if (commands_) commands_->hear(broker(), now_);
@@ -395,6 +396,7 @@ void ClusterSimulation::settle() {
   for (const auto& member : members_) {
     if (member->node == nullptr) start(*member);
     make_room(*member);
+    member->disk_slow_until = {};
   }
   clients_->calm();
   if (groups_) groups_->calm(now_);

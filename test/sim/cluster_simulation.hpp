@@ -30,8 +30,9 @@ class ClusterSimulation {
     SimClusterFile file;
     std::unique_ptr<SimNode> node;
     Instant down_until{}, paused_until{}, full_until = Instant::never();
-    Instant disk_stalled_until{};
-    Duration sync_time{};  // At most.
+    Instant disk_stalled_until{}, disk_slow_until{};
+    Duration sync_time{};   // At most.
+    Duration sync_delay{};  // Added while the disk is slow.
   };
   void step();
   SimResult finish();

@@ -73,7 +73,8 @@ bool ModelCommitter::idle() const {
   return members_.empty();
 }
 
-std::vector<ModelCommitter::Outcomes> ModelCommitter::step(Instant now, Duration sync_time) {
+std::vector<ModelCommitter::Outcomes> ModelCommitter::step(Instant now, Duration sync_time,
+                                                           Duration delay) {
   if (!members_.empty()) {
     if (now < synced_at_) return {};
     if (!no_space_) disk_.sync();
@@ -82,7 +83,7 @@ std::vector<ModelCommitter::Outcomes> ModelCommitter::step(Instant now, Duration
   if (idle()) return {};
   write_batch();
   const auto longest = static_cast<std::uint64_t>(sync_time.count()) + 1;
-  synced_at_ = now + Duration{static_cast<std::int64_t>(rng_.below(longest))};
+  synced_at_ = now + delay + Duration{static_cast<std::int64_t>(rng_.below(longest))};
   return {};
 }
 

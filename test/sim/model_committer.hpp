@@ -30,8 +30,8 @@ class ModelCommitter {
   void resume(std::size_t source) { sources_[source].failing = false; }
   bool is_failing(std::size_t source) const { return sources_[source].failing; }
   // Writes a batch, or ends the sync of one; then its outcomes are to be told, by source.
-  // sync_time: how long the disk takes at most.
-  std::vector<Outcomes> step(Instant now, Duration sync_time);
+  // sync_time: how long the disk takes at most. A slow disk adds `delay` to each sync.
+  std::vector<Outcomes> step(Instant now, Duration sync_time, Duration delay = {});
   bool idle() const;
 
   // The process dies. Of what was not answered, each lane keeps a prefix of its own; says which

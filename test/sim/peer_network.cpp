@@ -71,12 +71,13 @@ void PeerNetwork::disturb(Instant now) {
   const bool is_partition = rng_.chance(0.5 / static_cast<double>(size()));
   const bool is_one_way = rng_.chance(0.3);
   const std::uint64_t halves = rng_.next();
+  const bool is_slow = rng_.chance(0.2);
   for (MemberNumber from = 1; from <= size(); ++from) {
     for (MemberNumber to = 1; to <= size(); ++to) {
       const bool is_hit = is_partition
                               ? ((halves >> from ^ halves >> to) & 1) != 0
                               : (from == a && to == b) || (from == b && to == a && !is_one_way);
-      if (is_hit && from != to) stall(from, to, until);
+      if (is_hit && from != to) is_slow ? slow_down(from, to, until) : stall(from, to, until);
     }
   }
 }
@@ -136,10 +137,15 @@ void PeerNetwork::run(Process& process, MemberNumber peer) {
   if (!end.link || !end.is_connected) return;
   end.link->on_time(process.node.time());
   if (end.link->is_broken()) return disconnect(process, peer, true);
+  constexpr Millis slow_latency{150};
+  constexpr Duration slow_time_per_byte{5};
+  const bool is_slow = now_ < pipe(process.number, peer).slow_until;
   auto& segments = pipe(process.number, peer).segments;
   while (!end.link->output().empty()) {
     Instant at = soon(now_, rng_.chance(0.05) ? 100 : 2);
+    if (is_slow) at = at + slow_latency;
     if (!segments.empty()) at = std::max(at, segments.back().first);
+    if (is_slow) at = at + slow_time_per_byte * std::ssize(end.link->output());
     segments.emplace_back(at, std::exchange(end.link->output(), {}));
   }
 }
@@ -262,7 +268,10 @@ bool PeerNetwork::stands_still(Instant now) const {
   const auto is_interrupted = [](const End& end) {
     return end.is_open && (!end.is_connected || end.is_dead);
   };
-  return std::ranges::any_of(pipes_, [&](const Pipe& each) { return now < each.stalled_until; }) ||
+  return std::ranges::any_of(pipes_,
+                             [&](const Pipe& each) {
+                               return now < std::max(each.stalled_until, each.slow_until);
+                             }) ||
          std::ranges::any_of(processes_, [&](const auto& process) {
            return process && std::ranges::any_of(process->ends, is_interrupted);
          });

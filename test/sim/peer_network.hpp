@@ -1,7 +1,7 @@
 // test/sim/peer_network.hpp
 //
 // PeerNetwork connects the simulated nodes of a cluster. Each pair has one real cluster::Link, with
-// its heartbeats and leases, on a modelled TCP connection that is delayed, stalled and reset.
+// its heartbeats and leases, on a modelled TCP connection that is slowed, stalled and reset.
 // Membership is a model too: it calls a silent node dead after a random time, or never.
 //
 // It also checks the leases: no node drops a peer that may still rely on it.
@@ -40,6 +40,10 @@ class PeerNetwork {
   void pause(MemberNumber node, Instant until);
   // Nothing arrives in this direction until then.
   void stall(MemberNumber from, MemberNumber to, Instant until);
+  // Until then, this direction has a latency of 150 ms, and carries 200 KB a second.
+  void slow_down(MemberNumber from, MemberNumber to, Instant until) {
+    pipe(from, to).slow_until = until;
+  }
   // A number that no node has now, or will ever have again, does not count for is_whole().
   void set_unused(MemberNumber node, bool is_unused) {
     is_unused ? void(unused_.insert(node)) : void(unused_.erase(node));
@@ -48,7 +52,7 @@ class PeerNetwork {
 
   std::size_t size() const { return processes_.size(); }
   bool is_whole() const;                 // Every node has a stream to every other.
-  bool stands_still(Instant now) const;  // A stream is stalled or has no connection.
+  bool stands_still(Instant now) const;  // A stream is stalled, slow or has no connection.
   bool idle() const;                     // It is whole, and all mail is acknowledged.
   std::size_t losses() const { return losses_; }
   const std::vector<std::string>& violations() const { return violations_; }
@@ -68,7 +72,7 @@ class PeerNetwork {
   struct Pipe {
     std::deque<std::pair<Instant, Bytes>> segments;
     Instant reset_at = Instant::never();
-    Instant stalled_until;
+    Instant stalled_until, slow_until;
   };
   class Process;
 

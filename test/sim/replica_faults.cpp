@@ -1,8 +1,8 @@
 // test/sim/replica_faults.cpp
 //
 // What happens only to a replicated cluster: an upgrade, lost and restored disks, joins, drains and
-// moves of leaders, stalled disks and clock jumps. A disk is lost only while every lane has all its
-// replicas, since Naru promises to survive one such loss at a time.
+// moves of leaders, stalled or slow disks, and clock jumps. A disk is lost only while every lane
+// has all its replicas, since Naru promises to survive one such loss at a time.
 #include <algorithm>
 #include <bitset>
 #include <map>
@@ -121,7 +121,14 @@ void ClusterSimulation::disturb_replicas() {
 
 void ClusterSimulation::stall_or_jump(Member& member) {
   const Millis time{static_cast<std::int64_t>(rng_.below(6'000))};
-  if (rng_.chance(0.5)) {
+  const std::uint64_t kind = rng_.below(3);
+  if (kind == 0) {
+    member.disk_slow_until = now_ + 2 * time;
+    member.sync_delay = Millis{static_cast<std::int64_t>(300 + rng_.below(1'700))};
+    ++result_.replication.slow_disks;
+    return;
+  }
+  if (kind == 1) {
     member.disk_stalled_until = now_ + time;
     ++result_.replication.disk_stalls;
     return;

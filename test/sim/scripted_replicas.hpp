@@ -40,6 +40,13 @@ class ScriptedReplicas {
   void stall_disk(MemberNumber node, Duration time) {
     member(node).disk_stalled_until = run_.now() + time;
   }
+  void slow_down_disk(MemberNumber node, Duration sync_delay, Duration time) {
+    member(node).sync_delay = sync_delay;
+    member(node).disk_slow_until = run_.now() + time;
+  }
+  void slow_down_link(MemberNumber from, MemberNumber to, Duration time) {
+    run_.network().slow_down(from, to, run_.now() + time);
+  }
   void stall_link(MemberNumber from, MemberNumber to, Duration time) {
     run_.network().stall(from, to, run_.now() + time);
   }
@@ -63,6 +70,9 @@ class ScriptedReplicas {
   // Returns how many lanes `leader` leads in the view of `node`. Leader 0 means none.
   std::ptrdiff_t led_by(MemberNumber leader, MemberNumber node) {
     return std::ranges::count(member(node).node->shard(0).settings().cluster.homes, leader);
+  }
+  broker::ReplicationStatus status_on(MemberNumber node) {
+    return member(node).node->replication()->core().status();
   }
   std::size_t replicas_on(MemberNumber node) {
     std::size_t count = 0;

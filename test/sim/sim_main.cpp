@@ -159,9 +159,9 @@ class Series {
     if (const SimResult::Replication& all = total_.replication; arguments_.sim.is_replicated) {
       std::printf(
           "%zu leader changes, %zu upgrades, %zu wipes, %zu restores, %zu joins, %zu drains,\n"
-          "%zu disk stalls, %zu clock jumps\n",
+          "%zu disk stalls, %zu slow disks, %zu clock jumps\n",
           all.leader_changes, all.upgrades, all.wipes, all.restores, all.joins, all.drains,
-          all.disk_stalls, all.clock_jumps);
+          all.disk_stalls, all.slow_disks, all.clock_jumps);
     }
     for (const std::uint64_t seed : failed_) {
       std::printf("failed: --seed %llu\n", static_cast<unsigned long long>(seed));
@@ -217,9 +217,9 @@ class Series {
     total_.commands_succeeded += result.commands_succeeded;
     total_.shared += result.shared;
     using Counts = SimResult::Replication;
-    for (const auto count :
-         {&Counts::leader_changes, &Counts::upgrades, &Counts::wipes, &Counts::restores,
-          &Counts::joins, &Counts::drains, &Counts::disk_stalls, &Counts::clock_jumps}) {
+    for (const auto count : {&Counts::leader_changes, &Counts::upgrades, &Counts::wipes,
+                             &Counts::restores, &Counts::joins, &Counts::drains,
+                             &Counts::disk_stalls, &Counts::slow_disks, &Counts::clock_jumps}) {
       total_.replication.*count += result.replication.*count;
     }
     total_.summary.sent += result.summary.sent;

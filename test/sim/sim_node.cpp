@@ -132,6 +132,7 @@ void SimNode::start(Instant at) {
   }
   for (std::uint16_t shard = 0; shard < options_.shards; ++shard) {
     ShardSettings settings = options_.settings;
+    settings.queue_pages = &queue_pages_;
     settings.node = node->node;
     settings.incarnation = node->incarnation;
     settings.shard = shard;
@@ -374,8 +375,8 @@ bool SimNode::refuses_writes() const {
   return false;
 }
 
-void SimNode::step_committer(Instant now, Duration sync_time) {
-  const auto outcomes = committer_->step(now, sync_time);
+void SimNode::step_committer(Instant now, Duration sync_time, Duration delay) {
+  const auto outcomes = committer_->step(now, sync_time, delay);
   if (outcomes.empty()) return;
   if (moves_ && !outcomes.back().empty()) moves_->on_outcomes(outcomes.back());
   if (replication_ && !outcomes.back().empty()) replication_->core().on_outcomes(outcomes.back());

@@ -32,6 +32,7 @@
 #include "test/sim/sim_node_options.hpp"
 #include "test/sim/sim_replication.hpp"
 #include "test/support/history.hpp"
+#include "test/support/memory_pages.hpp"
 
 namespace naru::test {
 
@@ -61,7 +62,7 @@ class SimNode final : private broker::LivenessHost {
   // After a failed commit a shard refuses writes until all its earlier ones are answered, even if
   // the disk has room again.
   bool refuses_writes() const;
-  void step_committer(Instant now, Duration sync_time);
+  void step_committer(Instant now, Duration sync_time, Duration delay = {});
   // Drops what nobody needs from the journal, as the store does when it writes files.
   // It keeps the entries of the publishes in `unanswered`, unless the horizon tracks their origin.
   std::size_t drop_journal(const std::set<MessageId>& unanswered = {});
@@ -193,6 +194,8 @@ class SimNode final : private broker::LivenessHost {
   SimNodeOptions options_;
   Rng rng_;
   storage::Horizon horizon_;
+  // Pages of three entries, of which some cannot be written.
+  MemoryPages queue_pages_{3 * broker::QueueEntries::stored_entry_bytes, 7};
   broker::NodeRoutes routes_;
   broker::PeerLiveness liveness_;
   Peers peers_;

@@ -135,6 +135,7 @@ void SimNode::make_replication(std::uint32_t incarnation) {
   };
   node.adopt = [this](const cluster::Directory& directory) { on_directory(directory); };
   options_.replication.raft.self = options_.member;
+  options_.replication.queue_pages = &queue_pages_;
   options_.replication.planted = options_.settings.planted;
   replication_ = std::make_unique<SimReplication>(std::move(node), options_.replication, horizon_,
                                                   routes_, rng_.fork());

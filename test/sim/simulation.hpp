@@ -43,7 +43,7 @@ struct SimResult {
   std::size_t steps = 0;
   struct Replication {
     std::size_t leader_changes = 0, wipes = 0, restores = 0, joins = 0, drains = 0, upgrades = 0;
-    std::size_t disk_stalls = 0, clock_jumps = 0;
+    std::size_t disk_stalls = 0, slow_disks = 0, clock_jumps = 0;
   } replication;
 };
 
