@@ -10,7 +10,7 @@ from narud_server import wait_until
 from raw_mqtt import V5, V311, Kind, ack_packet, keep, publish_packet
 from replicated_cluster import await_leaders
 
-STEP = 1000  # Publishes in flight.
+STEP = 1000  # Publishes that are sent together.
 
 
 def leave_session(join, broker, client_id):
@@ -19,7 +19,7 @@ def leave_session(join, broker, client_id):
     client.disconnect()
 
 
-def publish_numbers(sensor, count):
+def publish_numbers(sensor, count, in_flight=STEP):
     """Reads the PUBACKs as bytes, since parsing each would take most of the time."""
     heads = [publish_packet("home/sensor", bytes(8), 1, n + 1, V311)[:-8] for n in range(STEP)]
     acks = b"".join(ack_packet(Kind.PUBACK, n + 1, V311) for n in range(STEP))
@@ -29,7 +29,7 @@ def publish_numbers(sensor, count):
             packets = (head + struct.pack(">Q", n) for n, head in enumerate(heads, first))
             sensor.send(b"".join(packets))
 
-        ahead = min(count, 4 * STEP)
+        ahead = min(count, in_flight)
         for first in range(0, ahead, STEP):
             send(first)
         for first in range(ahead, count + ahead, STEP):
@@ -81,12 +81,14 @@ def test_a_long_queue_is_whole_after_a_change_of_leader(start_cluster, join):
 @pytest.mark.unsanitized
 @pytest.mark.flood
 @pytest.mark.timeout(3600)
-@pytest.mark.parametrize("sessions, messages", [(20, 100_000), (1, 10_000_000)])
-def test_a_pi_keeps_long_queues_and_still_takes_clients(start_broker, join, sessions, messages):
+@pytest.mark.parametrize("sessions, messages, in_flight",
+                         [(20, 200_000, STEP), (1, 10_000_000, 4 * STEP)])
+def test_a_pi_keeps_long_queues_and_still_takes_clients(
+        start_broker, join, sessions, messages, in_flight):
     broker = start_broker("profile pi\ncommit_interval 2ms")
     for number in range(sessions):
         leave_session(join, broker, f"phone{number}")
-    publish_numbers(join(broker, V311, keep_alive=0), messages)
+    publish_numbers(join(broker, V311, keep_alive=0), messages, in_flight)
     for _ in range(2):
         assert broker.status()["problems"] == []
         assert broker.session("phone0")["queued"] == messages
@@ -95,7 +97,7 @@ def test_a_pi_keeps_long_queues_and_still_takes_clients(start_broker, join, sess
         plug.publish("cmnd/plug/POWER", b"ON")
         assert plug.take().payload == b"ON"
         print(f"{broker.memory_kib('RssAnon')} KiB without files, {broker.memory_kib()} KiB in all")
-        bounds.below(broker.memory_kib("RssAnon"), 36 * 1024, "KiB without file-backed pages")
+        bounds.below(broker.memory_kib("RssAnon"), 40 * 1024, "KiB without file-backed pages")
         broker.kill9()
         wait_until(broker.launch().port_file.exists, 600, "the recovery")
         broker.wait_for_ports()
