@@ -17,6 +17,7 @@ namespace {
 using Stage = Campaign::Stage;
 
 constexpr Duration idle_round = Seconds{1}, busy_round = Millis{100}, count_interval = Millis{250};
+constexpr Duration round_without_campaigns = Seconds{10};
 constexpr Duration count_time_per_device{10};  // Keeps counting below a percent of a processor.
 constexpr int quiet_count_factor = 4, ended_count_factor = 200;
 constexpr WallMillis preparation_time = 600'000;
@@ -63,11 +64,13 @@ awaitable<Duration> CampaignRunner::do_round() {
     auto peeking = peek_campaigns(&control_);
     stored = co_await std::move(peeking);
   }
+  // A new campaign calls wake(). In a cluster, campaigns also arrive with a lane.
+  const bool needs_no_round = stored && stored->campaigns.empty() && control_.members().empty();
   if (!stored) stored.emplace();
   std::erase_if(paces_, [&](const auto& pace) {
     return std::ranges::count(stored->campaigns, pace.first, &Campaign::id) == 0;
   });
-  Duration pause = idle_round;
+  Duration pause = needs_no_round ? round_without_campaigns : idle_round;
   struct Ended {
     std::size_t campaigns = 0;
     std::uint64_t devices = 0;

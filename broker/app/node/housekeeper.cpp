@@ -85,6 +85,16 @@ void Housekeeper::stop() {
   if (thread_.joinable()) thread_.join();
 }
 
+void Housekeeper::on_shard_turn(Instant now) {
+  if (now < memory_check_due_.load(std::memory_order_relaxed)) return;
+  memory_check_due_ = Instant::never();
+  {
+    const std::lock_guard lock{mutex_};
+    signals_.wants_memory_check = true;
+  }
+  stop_signal_.notify_all();
+}
+
 void Housekeeper::run() {
   Scrubber::PurgeLogs purge_logs;
   if (NodeReplication* const replication = membership_.replication.get())
@@ -105,9 +115,16 @@ void Housekeeper::run() {
   std::uint64_t round = 0;
   Instant next = clock_.now() + round_interval;
   while (true) {
+    const MemoryWatch& memory = resources_.memory();
+    const Instant now = clock_.now();
+    memory_check_due_ = now + memory.look_every();
+    const Duration pause = memory.is_high() ? memory.look_every() : next - now;
     std::unique_lock lock{mutex_};
-    stop_signal_.wait_for(lock, std::min(resources_.memory().look_every(), Millis{1'000}),
-                          [this] { return signals_.is_stopping || signals_.has_new_lead; });
+    stop_signal_.wait_for(lock, pause, [this] {
+      return signals_.is_stopping || signals_.has_new_lead || signals_.wants_memory_check;
+    });
+    signals_.wants_memory_check = false;
+    memory_check_due_ = Instant::never();
     if (signals_.is_stopping) return;
     const bool has_new_lead = std::exchange(signals_.has_new_lead, false);
     lock.unlock();

@@ -7,6 +7,7 @@
 // Owned by Node, which starts it last and stops it first.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <mutex>
 #include <thread>
@@ -42,6 +43,9 @@ class Housekeeper {
   void start();
   // Joins the thread. Does nothing if it was not started.
   void stop();
+  // Wakes the thread if a check of the memory is due. Memory grows when shards work, so an idle
+  // node checks it only in each round. Any thread.
+  void on_shard_turn(Instant now);
 
  private:
   void run();
@@ -69,8 +73,10 @@ class Housekeeper {
   std::mutex mutex_;
   std::condition_variable stop_signal_;
   struct {
-    bool is_stopping = false, has_new_lead = false;
+    bool is_stopping = false, has_new_lead = false, wants_memory_check = false;
   } signals_;  // Guarded by mutex_.
+  // Set by each check; never() once a shard has asked for the next.
+  std::atomic<Instant> memory_check_due_{Instant::never()};
   std::thread thread_;
 };
 

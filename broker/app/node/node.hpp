@@ -72,8 +72,10 @@ class Node {
   ResourceWatch resources_{config_, shards_, limiter_};
   AccessChecks access_{config_, clock_, gate_, shards_};
 
-  ShardServices shard_services_{clock_,      store_,  threads_, shards_,
-                                membership_, access_, limiter_, api_};
+  ShardServices shard_services_{
+      clock_,   store_,      threads_,
+      shards_,  membership_, access_,
+      limiter_, api_,        [this](Instant now) { housekeeper_.on_shard_turn(now); }};
   BridgeServices bridge_services_{clock_.system(), shards_, limiter_};
   ClusterServices cluster_services_;
   Bridges bridges_{bridge_services_};

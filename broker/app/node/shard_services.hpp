@@ -6,6 +6,7 @@
 // Called by all shards at once, each on its own thread. Owned by Node.
 #pragma once
 
+#include <functional>
 #include <utility>
 
 #include "broker/app/access/access_checks.hpp"
@@ -21,7 +22,7 @@ class ShardServices final : public ShardHost {
  public:
   ShardServices(const NodeClock& clock, NodeStore& store, const StoreThreads& threads,
                 const Shards& shards, const ClusterMembership& membership, AccessChecks& access,
-                ConnectionDoor& limiter, ApiEndpoint& api)
+                ConnectionDoor& limiter, ApiEndpoint& api, std::function<void(Instant)> on_turn)
       : clock_(clock),
         store_(store),
         threads_(threads),
@@ -30,12 +31,14 @@ class ShardServices final : public ShardHost {
         access_(access),
         limiter_(limiter),
         api_(api),
+        on_turn_(std::move(on_turn)),
         pressure_([&shards] { std::ranges::for_each(shards, &Shard::give_turn); }) {}
 
   Instant now() const override { return clock_.now(); }
   StoreMillis store_now() const override { return clock_.store_now(); }
   WallMillis wall() const override { return clock_.wall(); }
   NodePressure& pressure() override { return pressure_; }
+  void on_turn(Instant now) override { on_turn_(now); }
 
   void deliver(Place place, std::uint32_t losses, std::vector<Hop>& hops) override;
   void hand_over(std::uint16_t shard, Handed handed) override {
@@ -83,6 +86,7 @@ class ShardServices final : public ShardHost {
   AccessChecks& access_;
   ConnectionDoor& limiter_;
   ApiEndpoint& api_;
+  const std::function<void(Instant)> on_turn_;
   NodePressure pressure_;
 };
 

@@ -146,22 +146,32 @@ void StreamKeeper::tick(const std::vector<StreamConfig>& streams, const storage:
   std::erase_if(reads, [this](const Read& read) { return !is_due(read); });
   if (!reads.empty()) reading_.start([this, reads, clock, now] { read_spans(reads, clock, now); });
   wanted_ = reading_.is_running() || now < paused_until_ ? nullptr : std::make_shared<ReadList>();
+  trim_by_age(streams, now);
   for (const StreamConfig& stream : streams) {
-    const auto kept = static_cast<StoreMillis>(stream.retention.count());
-    trim_by_age(stream.name, now - kept);
     if (stream.retention_bytes != 0) trim_by_size(stream.name, stream.retention_bytes);
   }
 }
 
-void StreamKeeper::trim_by_age(const Bytes& stream, StoreMillis since) {
-  trim_lanes(shards_, stream,
-             [stream, since, wanted = wanted_](LaneId lane, const StreamLane& records) {
-               const std::uint64_t point = std::max(records.first(), records.trim_point(since));
-               const RecordSpan undated{point, records.dates().first(records.end())};
-               if (wanted && undated.begin < undated.end)
-                 wanted->add({stream, lane, undated, since});
-               return point;
-             });
+// Each shard is woken once for all streams.
+void StreamKeeper::trim_by_age(const std::vector<StreamConfig>& streams, StoreMillis now) {
+  std::vector<std::pair<Bytes, LaneStreams::FirstToKeep>> trims;
+  trims.reserve(streams.size());
+  for (const StreamConfig& each : streams) {
+    const StoreMillis since = now - static_cast<StoreMillis>(each.retention.count());
+    trims.emplace_back(each.name, [stream = each.name, since, wanted = wanted_](
+                                      LaneId lane, const StreamLane& records) {
+      const std::uint64_t point = std::max(records.first(), records.trim_point(since));
+      const RecordSpan undated{point, records.dates().first(records.end())};
+      if (wanted && undated.begin < undated.end) wanted->add({stream, lane, undated, since});
+      return point;
+    });
+  }
+  for (const auto& shard : shards_) {
+    shard->post([trims](ShardCore& core) {
+      for (const auto& [stream, first_to_keep] : trims)
+        core.lanes().streams().enforce_retention(stream, first_to_keep);
+    });
+  }
 }
 
 // The shard that answers last makes the plan.

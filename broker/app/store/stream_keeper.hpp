@@ -47,7 +47,7 @@ class StreamKeeper {
   struct Read;
   class ReadList;
 
-  void trim_by_age(const Bytes& stream, StoreMillis since);
+  void trim_by_age(const std::vector<StreamConfig>& streams, StoreMillis now);
   void trim_by_size(const Bytes& stream, std::uint64_t limit);
   bool is_due(const Read& read) const;
   void read_spans(const std::vector<Read>& reads, const storage::ClockRow& clock, StoreMillis now);

@@ -393,7 +393,9 @@ void LaneAlerts::tick() {
   const StoreMillis gap = context_.store_now - std::exchange(ticked_at_, context_.store_now);
   const bool takes_reports = context_.room.sessions && context_.room.streams &&
                              settings.cluster.can_publish() && settings.fleet.devices_per_lane != 0;
-  if (takes_reports) uptime_ += std::min(gap, alert_tick_gap_max);
+  if (takes_reports)
+    uptime_ += std::min(
+        gap, alert_tick_gap_max + static_cast<StoreMillis>(settings.idle_sweep / Millis{1}));
   if (!context_.room.sessions || !settings.fleet.are_definitions_confirmed ||
       !settings.cluster.supports(feature::alerts))
     return;

@@ -19,7 +19,8 @@ class DeviceEvents {
   virtual ~DeviceEvents() = default;
 
   virtual void on_lane_begun(LaneState& /*lane*/) {}
-  virtual void on_tick() {}  // Every 50 ms, unless commits are failing.
+  // Every 50 ms, or every ShardSettings::idle_sweep, unless commits are failing.
+  virtual void on_tick() {}
   // Submits the changes that were gathered in this event loop iteration.
   virtual void flush() {}
 

@@ -32,6 +32,7 @@ class LaneDues {
   }
   void cancel(DueKind kind, LaneId lane, BytesView name) { dues_.cancel(key_of(kind, lane, name)); }
   bool empty() const { return dues_.empty(); }
+  StoreMillis next() const { return dues_.next(); }
   // The next whose time has come.
   std::optional<Due> take(StoreMillis now) {
     const auto key = dues_.take_one_due(now);

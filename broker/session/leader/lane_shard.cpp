@@ -67,6 +67,7 @@ void LaneShard::write_meta(const storage::Batch& rows, std::uint64_t request) {
 
 void LaneShard::on_committed(const std::vector<CommitOutcome>& outcomes, LiveSink& live) {
   context_.notify(&DeviceEvents::flush);  // They rest on earlier units, and must fail with them.
+  committed_at_ = context_.store_now;
   LaneUnits& units = context_.units;
   for (const CommitOutcome& outcome : outcomes) {
     PendingUnit pending = units.take(outcome);
@@ -297,6 +298,7 @@ void LaneShard::on_time(Instant now, StoreMillis store_now, WallMillis wall) {
   }
   if (now < next_sweep_) return;
   next_sweep_ = now + sweep_every;
+  swept_at_ = store_now;
   context_.units.shrink_spares();
   parts_->rows.shrink_spares();
   if (context_.units.failing()) return;  // It would fail at once, and be due again at once.
@@ -305,6 +307,18 @@ void LaneShard::on_time(Instant now, StoreMillis store_now, WallMillis wall) {
   parts_->retained.forget_cleared();
   context_.notify(&DeviceEvents::on_tick);
   retry_failed(now);
+}
+
+// A commit often leaves work for the next sweeps, so they keep their pace for a second.
+Instant LaneShard::next_deadline() const {
+  constexpr StoreMillis idle_after = 1'000;
+  const Duration longest = context_.settings.idle_sweep;
+  const StoreMillis next_due = context_.dues.next();
+  if (longest == Duration{0} || swept_at_ < committed_at_ + idle_after || next_due <= swept_at_)
+    return next_sweep_;
+  const auto longest_ms = static_cast<StoreMillis>(longest / Millis{1});
+  const Millis pause{static_cast<Millis::rep>(std::min(next_due - swept_at_, longest_ms))};
+  return next_sweep_ + std::max<Duration>(pause - sweep_every, Duration{0});
 }
 
 void LaneShard::due(const Due& due) {

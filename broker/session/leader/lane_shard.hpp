@@ -111,7 +111,9 @@ class LaneShard {
   void on_outbox_published(LaneId lane, std::uint64_t id, bool failed);
   // Once at the beginning of every turn; expiries are looked at every 50 ms.
   void on_time(Instant now, StoreMillis store_now, WallMillis wall);
-  Instant next_deadline() const { return next_sweep_; }
+  Instant next_sweep() const { return next_sweep_; }
+  // Returns next_sweep(), or a later time while the lanes are idle: see ShardSettings::idle_sweep.
+  Instant next_deadline() const;
   // Cursors and queues that this turn touched. True: publishes are left for the next.
   bool end_turn(LiveSink& live);
   // After the lanes were loaded: takes up what the last run left (wills, outboxes, expiries).
@@ -171,6 +173,7 @@ class LaneShard {
   LaneHandover handover_{context_, *parts_, routes_};
   Effects effects_;
   Instant next_sweep_;
+  StoreMillis swept_at_ = 0, committed_at_ = 0;  // The last sweep, and the last outcomes.
 };
 
 }  // namespace naru::broker

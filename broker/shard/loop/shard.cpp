@@ -126,7 +126,9 @@ bool Shard::is_quiet() {
 
 bool Shard::begin_turn() {
   if (std::exchange(turn_open_, true)) return false;
-  core_.begin_turn(host_.now(), host_.store_now(), host_.wall());
+  const Instant now = host_.now();
+  host_.on_turn(now);
+  core_.begin_turn(now, host_.store_now(), host_.wall());
   return true;
 }
 
@@ -260,7 +262,8 @@ bool Shard::carry_out() {
 }
 
 void Shard::arm_timer() {
-  const Instant at = std::min(core_.next_deadline(), core_.beat().deadline());
+  Instant at = std::min(core_.next_deadline(), core_.beat().deadline());
+  if (!lingering_.empty()) at = std::min(at, core_.lanes().next_sweep());  // For end_lingering().
   if (at == timer_at_ && at != Instant::never()) return;
   timer_at_ = at;
   const Duration wait = std::max(Duration{0}, at - host_.now());

@@ -31,7 +31,8 @@ class ShardHost {
   virtual Instant now() const = 0;
   virtual StoreMillis store_now() const = 0;
   virtual WallMillis wall() const = 0;
-  virtual NodePressure& pressure() = 0;  // A relief gives every shard a turn.
+  virtual NodePressure& pressure() = 0;   // A relief gives every shard a turn.
+  virtual void on_turn(Instant now) = 0;  // An event loop iteration begins.
   // losses: of that node, as the sender knows it. What rests on a link that is lost is lost, too.
   virtual void deliver(Place place, std::uint32_t losses, std::vector<Hop>& hops) = 0;
   virtual void hand_over(std::uint16_t shard, Handed handed) = 0;

@@ -1,10 +1,13 @@
 """profile pi: one line for a Raspberry Pi."""
+import pathlib
+import re
 import subprocess
+import time
 
 import pytest
 
 import bounds
-from narud_server import naru_binary, narud_binary
+from narud_server import let_pass, naru_binary, narud_binary
 from raw_mqtt import V5, keep
 
 pytestmark = pytest.mark.unsanitized
@@ -38,6 +41,22 @@ def test_full_memory_stays_below_64_mib(start_broker, join):
         assert kept < 500, "no limit"
     assert kept > 100
     bounds.below(broker.memory_kib("VmHWM"), 64 * 1024, "peak KiB")
+
+
+@pytest.mark.measures
+def test_an_idle_pi_seldom_wakes(start_broker, join):
+    broker = start_broker("profile pi\nshards 4")
+    join(broker).subscribe("lamp", 1)
+
+    def sleeps():
+        files = pathlib.Path(f"/proc/{broker.process.pid}/task").glob("*/status")
+        return sum(int(re.search(r"\nvoluntary_ctxt_switches:\s*(\d+)", file.read_text())[1])
+                   for file in files)
+
+    let_pass(2)
+    before, began = sleeps(), time.monotonic()
+    let_pass(bounds.deadline(20, otherwise=1))
+    bounds.at_most((sleeps() - before) / (time.monotonic() - began), 15, "wake-ups a second")
 
 
 def test_one_that_does_not_read_keeps_nobody_out(start_broker, join):
