@@ -79,7 +79,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.instance }} is {{ $value }} % full"
-          description: By default, streams reject records above 80 %. Add space or cut retention.
+          description: Streams can reject records from 80 % on. Add space or cut retention.
       - alert: NaruDiskFull
         expr: min without (work) (naru_disk_room) == 0
         for: 1m

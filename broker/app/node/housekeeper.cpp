@@ -153,7 +153,7 @@ void Housekeeper::do_round(std::uint64_t round) {
   if (rules_.refresh() || has_waited) {
     post_to_all(shards_, [rules = rules_.snapshot()](ShardCore& core) { core.use_rules(rules); });
   }
-  resources_.check_disk();
+  resources_.check_disk(membership_.behaviour->in_force());
   store_.log_guard.check(*store_.kv);
   key_sets_.tick();
   if (!config_.cluster.name.empty() && round % rule_sync_rounds == 1) {

@@ -200,7 +200,7 @@ Result<void> Node::start() {
   threads_.copier = start_thread("naru-backup");
   access_.start();
   start_shards();
-  resources_.check_disk();
+  resources_.check_disk(membership_.behaviour->in_force());
   if (membership_.cluster) serve_cluster(*recovered);
   step = start_pipeline();
   if (step) step = start_listeners();

@@ -2,8 +2,9 @@
 
 namespace naru::broker {
 
-void ResourceWatch::check_disk() {
+void ResourceWatch::check_disk(Behaviour behaviour) {
   const std::lock_guard lock{mutex_};
+  disk_.use_behaviour(behaviour);
   if (disk_.look()) notify_shards();
 }
 

@@ -20,7 +20,7 @@ class ResourceWatch {
   ResourceWatch(const Config& config, const Shards& shards, ConnectionDoor& limiter)
       : shards_(shards), limiter_(limiter), disk_(config), memory_(config.memory_limit) {}
 
-  void check_disk();
+  void check_disk(Behaviour behaviour);
   // Notices only that there is less space, so calling it after every commit cannot cause flapping.
   void check_disk_for_less();
   void check_memory();

@@ -2,8 +2,10 @@
 
 #include <sys/statvfs.h>
 
+#include <algorithm>
 #include <utility>
 
+#include "storage/base/behaviour_table.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -14,8 +16,27 @@ std::optional<DiskSpace> space_of(const std::string& directory) {
   struct statvfs disk{};
   if (::statvfs(directory.c_str(), &disk) != 0) return {};
   constexpr fsfilcnt_t inodes_min = 32;  // For a flush of each family, and new logs.
-  return DiskSpace{disk.f_blocks - disk.f_bfree, disk.f_bavail,
+  const std::uint64_t block_bytes = disk.f_frsize;
+  return DiskSpace{(disk.f_blocks - disk.f_bfree) * block_bytes, disk.f_bavail * block_bytes,
                    disk.f_files != 0 && disk.f_favail < inodes_min};
+}
+
+// Returns how full a disk of this size is. Rounded up: a little above a limit is above it.
+int used_percent(std::uint64_t size, std::uint64_t free) {
+  return free >= size ? 0 : static_cast<int>(((size - free) * 100 + size - 1) / size);
+}
+
+// Returns the size that the default thresholds apply to. Streams then stop with 2 GiB free, which
+// is four times the largest compaction. A large disk also fills faster, and so keeps 5 % free.
+std::uint64_t guarded_size(std::uint64_t size) {
+  constexpr std::uint64_t size_min = std::uint64_t{10} << 30;
+  return std::min(size, std::max(size_min, size / 4));
+}
+
+bool has_default_thresholds(const Config& config) {
+  const auto& set = config.places.by_key;
+  return !set.contains("stream_disk_percent") && !set.contains("session_disk_percent") &&
+         !set.contains("ledger_disk_percent");
 }
 
 }  // namespace
@@ -29,32 +50,36 @@ DiskWatch::DiskWatch(const Config& config, Measure measure)
       measure_(std::move(measure)),
       streams_(config.stream_disk_percent),
       sessions_(config.session_disk_percent),
-      ledger_(config.ledger_disk_percent) {}
+      ledger_(config.ledger_disk_percent),
+      has_default_thresholds_(has_default_thresholds(config)) {}
 
-DiskRoom DiskWatch::room_of(int percent) const {
-  return {percent <= streams_, percent <= sessions_, percent <= ledger_};
+DiskRoom DiskWatch::room_of(int level) const {
+  return {level <= streams_, level <= sessions_, level <= ledger_};
 }
 
-// Rounded up: a little above a limit is above it.
-int DiskWatch::measure_percent() {
+DiskWatch::Usage DiskWatch::measure_usage() {
   const std::optional<DiskSpace> space = measure_();
-  if (!space) return percent_;
+  if (!space) return {percent_, level_};
   lacks_inodes_ = space->lacks_inodes;
-  if (space->lacks_inodes) return 100;
-  const std::uint64_t all = space->used + space->free;
-  return all == 0 ? 0 : static_cast<int>((space->used * 100 + all - 1) / all);
+  if (space->lacks_inodes) return {100, 100};
+  const std::uint64_t size = space->used + space->free;
+  const bool counts_bytes =
+      has_default_thresholds_ && applies(behaviour_, Difference::free_bytes_count);
+  return {used_percent(size, space->free),
+          used_percent(counts_bytes ? guarded_size(size) : size, space->free)};
 }
 
-bool DiskWatch::look() { return take(measure_percent()); }
+bool DiskWatch::look() { return take(measure_usage()); }
 
 bool DiskWatch::look_for_less() {
-  const int percent = measure_percent();
-  return percent > percent_ && take(percent);
+  const Usage usage = measure_usage();
+  return usage.level > level_ && take(usage);
 }
 
-bool DiskWatch::take(int percent) {
+bool DiskWatch::take(Usage usage) {
   const DiskRoom before = room();
-  percent_ = percent;
+  percent_ = usage.percent;
+  level_ = usage.level;
   if (room() == before) return false;
   log(Severity::warning, "disk_budget",
       {{"percent", static_cast<unsigned>(percent_)},
@@ -66,7 +91,7 @@ bool DiskWatch::take(int percent) {
 
 std::vector<std::string> DiskWatch::problems() const {
   const int percent = percent_;
-  const DiskRoom now = room_of(percent);
+  const DiskRoom now = room();
   std::string refused;
   if (!now.streams) refused = "records for streams";
   if (!now.sessions) refused += ", messages for sessions";

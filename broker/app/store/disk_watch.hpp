@@ -4,7 +4,10 @@
 // room for: streams give way first, then sessions, then commands. What was acknowledged and what
 // frees room is never held up by it.
 //
-// Edge. look() on one thread at a time; the rest on any thread.
+// The default thresholds apply to a part of a large disk, so gigabytes of free space are never
+// full. If the configuration sets any threshold, all three are shares of the whole disk.
+//
+// Edge. look() and use_behaviour() on one thread at a time; the rest on any thread.
 // Owned by Node. Bounded by: one system call a look.
 #pragma once
 
@@ -17,14 +20,14 @@
 
 #include "broker/config/config.hpp"
 #include "broker/session/context/shard_output.hpp"
+#include "storage/base/behaviour.hpp"
 
 namespace naru::broker {
 
 // What a file system has for us: what root keeps for itself is in neither.
 struct DiskSpace {
-  std::uint64_t used = 0;
-  std::uint64_t free = 0;     // In the same unit.
-  bool lacks_inodes = false;  // The disk then counts as full.
+  std::uint64_t used = 0, free = 0;  // Bytes.
+  bool lacks_inodes = false;         // The disk then counts as full.
 };
 
 class DiskWatch {
@@ -36,25 +39,32 @@ class DiskWatch {
   // measure: how full the directory's disk is.
   DiskWatch(const Config& config, Measure measure);
 
+  void use_behaviour(Behaviour behaviour) { behaviour_ = behaviour; }  // From the next look on.
   // True when there is room for something else than before; the log has it then.
   bool look();
   // The same, for looking often: finds only that there is less room, so that nothing flutters.
   bool look_for_less();
-  DiskRoom room() const { return room_of(percent_); }
-  int percent() const { return percent_; }
+  DiskRoom room() const { return room_of(level_); }
+  int percent() const { return percent_; }  // Of the whole disk.
   // For people: what is refused, and why.
   std::vector<std::string> problems() const;
 
  private:
-  DiskRoom room_of(int percent) const;
-  int measure_percent();
-  bool take(int percent);
+  struct Usage {
+    int percent = 0;  // Of the whole disk.
+    int level = 0;    // The percentage that the thresholds are compared with.
+  };
+  DiskRoom room_of(int level) const;
+  Usage measure_usage();
+  bool take(Usage usage);
 
   const std::string directory_;
   const Measure measure_;
   const int streams_, sessions_, ledger_;  // Percent.
-  std::atomic<int> percent_{0};
-  std::atomic<bool> lacks_inodes_{false};  // At the last measurement.
+  const bool has_default_thresholds_;
+  Behaviour behaviour_ = newest_behaviour;
+  std::atomic<int> percent_{0}, level_{0};  // See Usage.
+  std::atomic<bool> lacks_inodes_{false};   // At the last measurement.
 };
 
 }  // namespace naru::broker

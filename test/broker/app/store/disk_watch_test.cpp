@@ -20,7 +20,7 @@ Config usual() {
 }
 
 struct Bench {
-  // Of 1,000,000 blocks.
+  // Of 1,000,000 bytes.
   bool look_at(std::uint64_t used) {
     space = DiskSpace{used, 1'000'000 - used};
     return watch.look();
@@ -62,6 +62,42 @@ TEST_CASE("DiskWatch refuses just above a limit and not at it", "[disk]") {
     bench.look_at(rows[i].used);
     CHECK(bench.watch.room() == rows[i].room);
   }
+}
+
+TEST_CASE("DiskWatch lets a large disk fill until few gigabytes are free", "[disk]") {
+  constexpr std::uint64_t mib = 1 << 20, gib = 1 << 30;
+  struct Row {
+    std::uint64_t size, free;
+    DiskRoom room;
+  };
+  const Row rows[] = {{8 * gib, 1'700 * mib, all},
+                      {8 * gib, 1'600 * mib, no_streams},
+                      {32 * gib, 2 * gib, all},
+                      {32 * gib, 2 * gib - 1, no_streams},
+                      {32 * gib, gib - 1, commands_only},
+                      {32 * gib, 512 * mib - 1, none},
+                      {1'000 * gib, 50 * gib, all},
+                      {1'000 * gib, 49 * gib, no_streams},
+                      {1'000 * gib, 24 * gib, commands_only},
+                      {1'000 * gib, 12 * gib, none}};
+  Bench bench;
+  for (const Row& row : rows) {
+    INFO(row.free << " of " << row.size << " free");
+    bench.space = DiskSpace{row.size - row.free, row.free};
+    bench.watch.look();
+    CHECK(bench.watch.room() == row.room);
+  }
+  CHECK(bench.watch.percent() == 99);
+}
+
+TEST_CASE("DiskWatch keeps to the share with a set threshold or an old behaviour", "[disk]") {
+  const std::string key = GENERATE("", "stream_disk_percent", "ledger_disk_percent");
+  Config config = usual();
+  if (!key.empty()) config.places.by_key[key] = {};
+  DiskWatch watch{config, [] { return DiskSpace{82'000'000'000, 18'000'000'000}; }};
+  if (key.empty()) watch.use_behaviour(Behaviour::release_0_4);
+  watch.look();
+  CHECK(watch.room() == no_streams);
 }
 
 TEST_CASE("DiskWatch says when something else has room than before", "[disk]") {
@@ -118,6 +154,7 @@ TEST_CASE("DiskWatch measures a real directory", "[disk]") {
   Config config = usual();
   config.persistence_location = "/";
   config.stream_disk_percent = config.session_disk_percent = config.ledger_disk_percent = 0;
+  config.places.by_key["stream_disk_percent"] = {};
   DiskWatch watch{config};
   CHECK(watch.look());  // Something is in use.
   CHECK(watch.room() == none);
