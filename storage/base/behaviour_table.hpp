@@ -38,7 +38,8 @@ enum class Difference : std::uint8_t {
   script_asks,           // It also asks a script that runs on a terminal.
   window_follows_acks,   // The bytes in flight to an MQTT 3.x client are limited; see InFlight.
   members_get_whole_window,  // max_inflight_messages also replaces a shared subscription's 64.
-  free_bytes_count,      // The default disk thresholds also consider the free bytes.
+  qos0_writes_deferred,      // With `profile pi`, QoS 0 messages reach the disk within 30 seconds.
+  free_bytes_count,          // The default disk thresholds also consider the free bytes.
 };
 
 struct DifferenceRow {
@@ -68,6 +69,7 @@ inline constexpr auto behaviour_table = [] {
       {Difference::script_asks, release_0_4, release_0_4},
       {Difference::window_follows_acks, release_0_5, newest_behaviour},
       {Difference::members_get_whole_window, release_0_5, newest_behaviour},
+      {Difference::qos0_writes_deferred, release_0_5, newest_behaviour},
       {Difference::free_bytes_count, release_0_5, newest_behaviour},
   });
 }();

@@ -26,6 +26,8 @@ struct CommitUnit {
   SharedBytes message;
   Bytes parts;         // What each lane adds to the entry (storage/tables/journal.hpp).
   bool urgent = true;  // False: nobody waits for it; it may ride with a later commit.
+  // Set if a crash may lose the unit after its outcome is reported. See Committer::Options.
+  bool is_deferrable = false;
   // The next unit of the same submission must be committed in the same batch.
   bool joins_next = false;
   std::uint64_t lender =

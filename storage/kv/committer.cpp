@@ -126,8 +126,13 @@ class Committer::Loop {
     return broken_ ? broken_ : source.failure;
   }
   std::optional<Errc> commit_batch();
+  std::optional<Errc> write(const Batch& batch, Durability durability);
+  bool is_deferred_write_due() const {
+    return deferred_until_ && *deferred_until_ <= SteadyClock::now();
+  }
   void answer(std::optional<Errc> failure);
-  void count(Duration took, std::optional<Errc> failure);
+  void count_batch(std::optional<Errc> failure);
+  void count_commit(Duration took);
   void drop_consumed();
 
   KvStore& store_;
@@ -154,6 +159,9 @@ class Committer::Loop {
   std::size_t last_units_ = 0;
   TimePoint last_end_{};
   TimePoint batch_since_{};
+  bool is_batch_deferrable_ = false;  // Set while batch_ has only deferrable units.
+  // Set by the first deferred batch; cleared by the commit that includes it.
+  std::optional<TimePoint> deferred_until_;
 };
 
 void Committer::Loop::enter(Submission&& submission) {
@@ -190,10 +198,14 @@ void Committer::Loop::run() {
     const auto failure = commit_batch();
     answer(failure);
     drop_consumed();
+    if (is_deferred_write_due()) {
+      deferred_until_ = SteadyClock::now() + options_.defer_max;  // In case the disk is full.
+      if (!broken_) write({}, options_.durability);
+    }
   }
 }
 
-// Sleeps until a batch is due. False when stopping and nothing is left.
+// Sleeps until a batch or a deferred write is due. False when stopping and nothing is left.
 bool Committer::Loop::await_work() {
   std::unique_lock lock{mutex_};
   while (true) {
@@ -202,7 +214,8 @@ bool Committer::Loop::await_work() {
       finished_ = head_ == queue_.size();
       return !finished_;
     }
-    const auto at = due();
+    auto at = due();
+    if (deferred_until_ && (!at || *deferred_until_ < *at)) at = deferred_until_;
     if (at && *at <= SteadyClock::now()) return true;
     asleep_ = true;
     if (at) {
@@ -245,6 +258,7 @@ void Committer::Loop::fill_batch() {
       members_.push_back({submission.source, unit.ticket, batch_.units(), failed});
       if (failed) continue;
       if (batch_.units() == 0) batch_since_ = submission.arrived;  // The queue is in order.
+      is_batch_deferrable_ = unit.is_deferrable && (batch_.units() == 0 || is_batch_deferrable_);
       batch_.add(unit, submission.source);
     }
   }
@@ -261,21 +275,29 @@ std::optional<Errc> Committer::Loop::commit_batch() {
   if (batch_.units() == 0) return {};
   Batch& batch = batch_.encode(next_number_);
   if (options_.add_rows) options_.add_rows(batch);
-  const TimePoint begin = SteadyClock::now();
-  const auto done = store_.commit(batch, options_.durability);
+  const bool defers =
+      is_batch_deferrable_ && options_.admit_deferred && options_.admit_deferred(batch);
+  const std::optional<Errc> failure =
+      write(batch, defers ? Durability::deferred : options_.durability);
   last_end_ = SteadyClock::now();
   last_units_ = batch_.units();
-
-  std::optional<Errc> failure;
-  if (done) {
-    next_number_ += batch_.entries();
-  } else if (done.error().code == Errc::no_space) {
-    failure = Errc::no_space;
-  } else {
-    failure = broken_ = Errc::io;
-  }
-  count(std::chrono::duration_cast<Duration>(last_end_ - begin), failure);
+  if (!failure) next_number_ += batch_.entries();
+  count_batch(failure);
   return failure;
+}
+
+std::optional<Errc> Committer::Loop::write(const Batch& batch, Durability durability) {
+  const TimePoint begin = SteadyClock::now();
+  const auto done = store_.commit(batch, durability);
+  if (!done && done.error().code == Errc::no_space) return Errc::no_space;
+  if (!done) return broken_ = Errc::io;
+  if (durability != Durability::deferred) {
+    deferred_until_.reset();
+    count_commit(std::chrono::duration_cast<Duration>(SteadyClock::now() - begin));
+  } else if (!deferred_until_) {
+    deferred_until_ = SteadyClock::now() + options_.defer_max;
+  }
+  return {};
 }
 
 void Committer::Loop::answer(std::optional<Errc> failure) {
@@ -299,20 +321,24 @@ void Committer::Loop::answer(std::optional<Errc> failure) {
   }
 }
 
-void Committer::Loop::count(Duration took, std::optional<Errc> failure) {
+void Committer::Loop::count_batch(std::optional<Errc> failure) {
   const std::lock_guard lock{mutex_};
   if (failure) {
     stats_.failed += batch_.units();
     return;
   }
-  ++stats_.commits;
   stats_.units += batch_.units();
   stats_.next_journal_number = next_number_;
   stats_.bytes += batch_.bytes();
+  stats_.waits.add(std::chrono::duration_cast<Duration>(last_end_ - batch_since_));
+}
+
+void Committer::Loop::count_commit(Duration took) {
+  const std::lock_guard lock{mutex_};
+  ++stats_.commits;
   stats_.last_commit = took;
   stats_.longest_commit = std::max(stats_.longest_commit, took);
   stats_.commit_times.add(took);
-  stats_.waits.add(std::chrono::duration_cast<Duration>(last_end_ - batch_since_));
 }
 
 void Committer::Loop::drop_consumed() {

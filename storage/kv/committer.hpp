@@ -11,6 +11,8 @@
 //   idle      few units in the last batch, and one that does not gather: commit at once
 //   busy      gather until `gather` after the last commit, or batch_bytes_max
 //   lazy      nobody waits: up to lazy_max for a unit that cannot
+//   deferred  a lazy batch of deferrable units is reported without a write. The next other batch
+//             includes it, or an empty one after defer_max. After stop(), that is up to the owner.
 //
 // Order: a source's outcomes come back in the order of submission, whatever their fate. Units of
 // different sources may be committed in any order, yet a batch is all or nothing.
@@ -39,6 +41,10 @@ class Committer {
     std::size_t batch_bytes_max = std::size_t{1} << 20;
     Duration lazy_max = Millis{20};
     Durability durability = Durability::synced;
+    // Asked about each batch that has only deferrable units, on the commit thread. If it returns
+    // true, the batch gets Durability::deferred. If it is not set, no batch does.
+    std::function<bool(const Batch&)> admit_deferred = {};
+    Duration defer_max = Seconds{30};
     // Rows that have to be as new as the batch. On the commit thread, of each batch.
     std::function<void(Batch&)> add_rows = {};
     // A batch never holds two units; shows what leans on records sharing a commit.

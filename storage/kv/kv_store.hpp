@@ -23,6 +23,9 @@ namespace naru::storage {
 enum class Durability : std::uint8_t {
   written,  // Survives a crash of the process, not of the machine.
   synced,   // Survives power loss.
+  // Survives nothing until a commit with another durability, which includes it. Until then, only
+  // its stream records and state changes are certain to be readable. See PackingStore.
+  deferred,
 };
 
 enum class Reach : std::uint8_t {

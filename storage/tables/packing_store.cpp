@@ -75,15 +75,21 @@ Result<void> PackingStore::load() {
 
 Result<void> PackingStore::drain() {
   const std::lock_guard lock{committing_};
-  if (blocks_.first == blocks_.next) return {};
-  Batch rows;
+  if (blocks_.first == blocks_.next && deferred_.bytes() == 0) return {};
+  Batch rows = deferred_.rows;
   tails_.pack_from({}, SIZE_MAX, rows, block_);
   rows.erase_range(Family::log, tail_block_key(blocks_.first), tail_block_key(blocks_.next));
   if (auto stored = inner_.commit(rows, Durability::synced); !stored) return stored;
   blocks_ = {blocks_.next, blocks_.next};
+  deferred_ = {};
   const std::lock_guard changing{reading_};
   tails_ = {};
   return {};
+}
+
+Result<void> PackingStore::sync_deferred() {
+  const std::lock_guard lock{committing_};
+  return deferred_.bytes() == 0 ? Result<void>{} : write({}, Durability::synced);
 }
 
 void PackingStore::add_packs(std::size_t bytes, Blocks& blocks) {
@@ -96,25 +102,58 @@ void PackingStore::add_packs(std::size_t bytes, Blocks& blocks) {
   blocks.first = blocks.round_start;
 }
 
-Result<void> PackingStore::commit(const Batch& batch, Durability durability) {
-  const std::lock_guard lock{committing_};
-  if (tail_bytes_ == 0) return inner_.commit(batch, durability);
-  rows_.clear();
-  block_.clear();
-  Blocks blocks = blocks_;  // A failed commit changes nothing.
-  add_packs(std::max(tail_bytes_ / 32, 4 * batch.size_bytes()), blocks);
-  batch.each([this](const Batch::Change& change) {
-    if (!tails_.take(change, block_)) rows_.append(change);
+// Readers would miss a stream record that is in neither the tails nor the inner store.
+bool PackingStore::can_defer(const Batch& batch) const {
+  bool fits = tail_bytes_ != 0 && deferred_.bytes() + batch.size_bytes() <= deferred_bytes_max;
+  batch.each([&fits](const Batch::Change& change) {
+    if (change.op == Batch::Op::put && change.family == Family::stream &&
+        StreamRecordKey::parse(change.key))
+      fits = fits && belongs_in_tail(change.family, change.key, change.value);
   });
-  if (!block_.empty()) {
-    rows_.put(Family::log, tail_block_key(blocks.next++), encode_tail_block(block_));
-    blocks.bytes += block_.size() + tail_block_overhead;
-  }
-  if (auto stored = inner_.commit(rows_, durability); !stored) return stored;
-  blocks_ = std::move(blocks);
+  return fits;
+}
+
+// Adds each change to `block_` or to `rows`.
+void PackingStore::split(const Batch& batch, Batch& rows) {
+  batch.each([&](const Batch::Change& change) {
+    if (!tails_.take(change, block_)) rows.append(change);
+  });
+}
+
+void PackingStore::apply_block() {
   const std::lock_guard changing{reading_};
   const bool is_applied = tails_.apply(block_);
   NARU_CHECK(is_applied);
+}
+
+Result<void> PackingStore::commit(const Batch& batch, Durability durability) {
+  const std::lock_guard lock{committing_};
+  if (durability != Durability::deferred) return write(batch, durability);
+  if (!can_defer(batch)) return write(batch, Durability::synced);
+  block_.clear();
+  split(batch, deferred_.rows);
+  deferred_.block += block_;
+  apply_block();
+  return {};
+}
+
+Result<void> PackingStore::write(const Batch& batch, Durability durability) {
+  if (tail_bytes_ == 0) return inner_.commit(batch, durability);
+  rows_.clear();
+  rows_.append(deferred_.rows);
+  block_.clear();
+  Blocks blocks = blocks_;  // A failed commit changes nothing.
+  add_packs(std::max(tail_bytes_ / 32, 4 * (deferred_.bytes() + batch.size_bytes())), blocks);
+  split(batch, rows_);
+  for (const Bytes* const block : {&deferred_.block, &block_}) {
+    if (block->empty()) continue;
+    rows_.put(Family::log, tail_block_key(blocks.next++), encode_tail_block(*block));
+    blocks.bytes += block->size() + tail_block_overhead;
+  }
+  if (auto stored = inner_.commit(rows_, durability); !stored) return stored;
+  blocks_ = std::move(blocks);
+  deferred_ = {};
+  apply_block();
   return {};
 }
 

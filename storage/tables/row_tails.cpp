@@ -21,13 +21,6 @@ Bytes row_name(BytesView tail, std::uint64_t number) {
   return name;
 }
 
-// A large record gains nothing from a pack, and would be logged twice.
-bool belongs_in_tail(Family family, BytesView key, BytesView value) {
-  if (family != Family::stream) return is_state_changes_key(family, key);
-  return StreamRecordKey::parse(key) && value.starts_with(static_cast<char>(Packing::none)) &&
-         value.size() < StreamPacker::pack_bytes / 2;
-}
-
 bool is_device_row(const Batch::Change& change) {
   ByteReader key{change.key};
   key.u16();
@@ -78,6 +71,13 @@ void pack_tail(BytesView name, BytesView tail, Batch& rows, Bytes& block) {
 }
 
 }  // namespace
+
+// A large record gains nothing from a pack, and would be logged twice.
+bool belongs_in_tail(Family family, BytesView key, BytesView value) {
+  if (family != Family::stream) return is_state_changes_key(family, key);
+  return StreamRecordKey::parse(key) && value.starts_with(static_cast<char>(Packing::none)) &&
+         value.size() < StreamPacker::pack_bytes / 2;
+}
 
 RowTails::Tails::const_iterator RowTails::first_reaching(BytesView name) const {
   const auto next = tails_.lower_bound(name);

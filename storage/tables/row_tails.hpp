@@ -23,6 +23,9 @@
 
 namespace naru::storage {
 
+// Returns true if RowTails::take() keeps this row.
+bool belongs_in_tail(Family family, BytesView key, BytesView value);
+
 class RowTails {
  public:
   using Rows = std::vector<std::pair<Bytes, Bytes>>;  // Keys and values.

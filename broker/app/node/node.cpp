@@ -27,6 +27,7 @@
 #include "broker/shard/device_row_check.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "cluster/lanes/lane_places.hpp"
+#include "storage/base/behaviour_table.hpp"
 #include "storage/base/log.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -315,6 +316,12 @@ void Node::start_committer(std::uint64_t first_journal_number) {
     options.gather_max = config_.commit_interval + Millis{5};
     options.lazy_max = std::max<Duration>(options.lazy_max, options.gather);
   }
+  if (can_defer_writes(config_, store_)) {
+    options.admit_deferred = [this](const storage::Batch& batch) {
+      return applies(membership_.behaviour->in_force(), Difference::qos0_writes_deferred) &&
+             admit_deferred(config_, store_, batch);
+    };
+  }
   options.add_rows = [this](storage::Batch& batch) {
     add_store_time(store_, batch, clock_.store_now(), clock_.wall());
   };
@@ -530,7 +537,8 @@ void Node::store_stop(bool is_clean) {
     batch.put(storage::Family::meta, storage::stop_key,
               storage::encode_row(storage::StopRow{store_.node.incarnation}));
   }
-  const auto kept = store_.kv->commit(batch, storage::Durability::synced);
+  auto kept = store_.rows->sync_deferred();
+  if (kept) kept = store_.kv->commit(batch, storage::Durability::synced);
   if (!kept) return log(Severity::error, "store_time_not_kept", {{"reason", kept.error().text}});
   mark_stopped(config_.persistence_location);
 }

@@ -207,6 +207,10 @@ awaitable<Result<BackupTold>> NodeControl::backup(std::string directory) {
     facts.node = node_id_text(node_.store.node.node);
     facts.version = NARU_VERSION;
     facts.taken_at = wall();
+    if (const auto synced = node_.store.rows->sync_deferred(); !synced) {
+      *result = synced.error();
+      return;
+    }
     const auto taken = take_backup(*node_.store.kv, node_.config.persistence_location, facts);
     if (taken) {
       *result = BackupTold{taken->directory, taken->taken_at, taken->files, taken->bytes};

@@ -412,6 +412,24 @@ void add_store_time(NodeStore& store, storage::Batch& batch, StoreMillis time, W
             storage::encode_row(storage::TimeRow{time, wall}));
 }
 
+// The writes wait in the tails, which no member of a cluster has.
+bool can_defer_writes(const Config& config, const NodeStore& store) {
+  return config.profile == Profile::pi && config.durability == storage::Durability::synced &&
+         tail_bytes_of(config, store.node.format_version()) != 0;
+}
+
+bool admit_deferred(const Config& config, NodeStore& store, const storage::Batch& batch) {
+  if (store.is_marked_deferred) return true;
+  bool needs_mark = false;
+  batch.each([&needs_mark](const storage::Batch::Change& each) {
+    if (each.family != storage::Family::retained && each.family != storage::Family::meta)
+      needs_mark = true;
+  });
+  if (!needs_mark) return true;
+  store.is_marked_deferred = mark_deferred(config.persistence_location).has_value();
+  return store.is_marked_deferred;
+}
+
 Result<void> mark_damaged(const Config& config, const std::string& reason) {
   return storage::write_synced_file(store_directory(config) + damage_file, reason);
 }

@@ -81,6 +81,7 @@ struct NodeStore {
     std::atomic<bool> is_needed{false};  // A shard has said so.
   } time_write;
   storage::ClockRow clock;             // How the wall clock went; later the housekeeper's.
+  bool is_marked_deferred = false;     // Set by admit_deferred(); never cleared.
   std::vector<std::string> problems;   // For `naru status`.
   std::vector<std::string> set_aside;  // Corrupt stores, of this start and of earlier ones.
   // Of no `connection` section any more, with a session here when the node started.
@@ -100,6 +101,12 @@ Result<void> take_store(const Config& config, NodeStore& store,
 // Adds what time it is, unless the store has been told within the last second: so that it is never
 // further behind what it holds, whenever the process ends. On the thread that commits.
 void add_store_time(NodeStore& store, storage::Batch& batch, StoreMillis time, WallMillis wall);
+
+// Returns true if the node's configuration and format let it defer writes.
+bool can_defer_writes(const Config& config, const NodeStore& store);
+// Returns true if the batch may be deferred. Before the first batch whose loss would make a start
+// reuse offsets or trust old values, it marks the data directory. On the thread that commits.
+bool admit_deferred(const Config& config, NodeStore& store, const storage::Batch& batch);
 
 // What to do where a start has found damage: an error with the remedies, or, where the
 // configuration says so, the store is set aside under a dated name, and another start finds none.

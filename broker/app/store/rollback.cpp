@@ -14,6 +14,7 @@ constexpr const char* rolled_back_file = "/rolled_back";
 constexpr const char* backup_file = "/backup.json";
 constexpr const char* founder_file = "/founder";
 constexpr const char* unsynced_file = "/unsynced";
+constexpr const char* deferred_file = "/deferred";
 
 // Returns an empty string if the file cannot be read.
 std::string first_line_of(const std::string& path) {
@@ -32,7 +33,9 @@ Rollback find_rollback(const std::string& data_directory) {
   if (std::filesystem::exists(data_directory + rolled_back_file, ignored) ||
       std::filesystem::exists(data_directory + backup_file, ignored))
     return Rollback::anything;
-  return has_unsynced_writes(data_directory) ? Rollback::unsynced_writes : Rollback::none;
+  const bool may_lack_writes = has_unsynced_writes(data_directory) ||
+                               std::filesystem::exists(data_directory + deferred_file, ignored);
+  return may_lack_writes ? Rollback::unsynced_writes : Rollback::none;
 }
 
 bool has_unsynced_writes(const std::string& data_directory) {
@@ -44,6 +47,10 @@ bool has_unsynced_writes(const std::string& data_directory) {
 
 Result<void> mark_rolled_back(const std::string& data_directory) {
   return storage::write_synced_file(data_directory + rolled_back_file, {});
+}
+
+Result<void> mark_deferred(const std::string& data_directory) {
+  return storage::write_synced_file(data_directory + deferred_file, {});
 }
 
 Result<void> mark_founder(const std::string& data_directory) {
@@ -71,6 +78,7 @@ Result<void> mark_running(const std::string& data_directory, storage::Durability
   std::filesystem::rename(data_directory + backup_file, data_directory + backup_file + ".used",
                           ignored);
   std::filesystem::remove(data_directory + founder_file, ignored);
+  std::filesystem::remove(data_directory + deferred_file, ignored);
   if (durability == storage::Durability::written) {
     const std::string path = data_directory + unsynced_file;
     const auto written = storage::write_synced_file(path, boot_id() + '\n');
@@ -83,6 +91,7 @@ Result<void> mark_running(const std::string& data_directory, storage::Durability
 void mark_stopped(const std::string& data_directory) {
   std::error_code ignored;
   std::filesystem::remove(data_directory + unsynced_file, ignored);
+  std::filesystem::remove(data_directory + deferred_file, ignored);
 }
 
 }  // namespace naru::broker

@@ -8,8 +8,9 @@
 //   backup.json  Shows that a backup was copied here without `naru store restore`.
 //   unsynced     Exists while narud runs with `durability written`, and holds the kernel's boot id.
 //                If it names an earlier boot, the machine stopped before narud did.
+//   deferred     Exists from the first deferred write to a stream or a state until a clean stop.
 //
-// File IO, on the thread that starts or stops the node.
+// File IO, on the thread that starts or stops the node. The commit thread calls mark_deferred().
 #pragma once
 
 #include <cstdint>
@@ -36,6 +37,9 @@ bool has_unsynced_writes(const std::string& data_directory);
 
 // Makes the file rolled_back, and syncs it.
 Result<void> mark_rolled_back(const std::string& data_directory);
+
+// Makes the file deferred, and syncs it.
+Result<void> mark_deferred(const std::string& data_directory);
 
 // The file `founder` makes the node create a cluster at its next start, whatever its members are.
 Result<void> mark_founder(const std::string& data_directory);

@@ -29,6 +29,31 @@ bool answers_appends(const PendingUnit& unit) {
   return unit.request == 0 && !unit.records.empty() &&
          std::ranges::all_of(unit.records, is_of_append);
 }
+
+// Returns true if the record has the values of a message.
+bool holds_report(const PendingRecord& each) {
+  const Body& body = each.record.body;
+  const std::optional<DeviceRowName> row = device_row_name(body);
+  return std::holds_alternative<StreamAppended>(body) ||
+         std::holds_alternative<StatesChanged>(body) || (row && row->kind == DeviceRowKind::state);
+}
+
+// Returns true for a report, and for what streams, states and alerts derive from reports.
+bool is_telemetry(const PendingRecord& each) {
+  const Body& body = each.record.body;
+  const std::optional<DeviceRowName> row = device_row_name(body);
+  return holds_report(each) || (row && follows_reports(row->kind)) ||
+         std::holds_alternative<StatesCompacted>(body) ||
+         std::holds_alternative<StreamDated>(body) || std::holds_alternative<StreamSized>(body) ||
+         std::holds_alternative<StreamMarked>(body) || std::holds_alternative<TimeRunsPut>(body) ||
+         std::holds_alternative<StreamTrimmed>(body);
+}
+
+bool has_only_puts(const Batch& rows) {
+  bool is_so = true;
+  rows.each([&is_so](const Batch::Change& each) { is_so = is_so && each.op == Batch::Op::put; });
+  return is_so;
+}
 }  // namespace
 
 // ---- a unit that is being put together ---------------------------------------------------------
@@ -113,9 +138,23 @@ void LaneUnits::submit(PendingUnit pending, CommitUnit unit, bool urgent) {
   if (is_proposed) return replicated_.add(std::move(pending));
   unit.ticket = ++submitted_;
   unit.urgent = urgent;
+  unit.is_deferrable = !urgent && is_deferrable(pending, unit.rows);
   unit.gathers = beat_.is_gathering();
   output_.units.push_back(std::move(unit));
   pending_.push_back(std::move(pending));
+}
+
+// Of the units that are not urgent, only the retained messages and the telemetry of QoS 0 may be
+// lost. The commit of any other has effects that outlast a crash: a cursor lets the journal drop
+// messages, and a cleared topic is not cleared again.
+bool LaneUnits::is_deferrable(const PendingUnit& pending, const Batch& rows) {
+  if (pending.request != 0 || !pending.replies.empty()) return false;
+  if (pending.records.empty()) return !pending.retained.empty() && has_only_puts(rows);
+  if (!std::ranges::all_of(pending.records, is_telemetry)) return false;
+  // Once a stream's rows are deferred, a crash makes its offsets jump. Retention must not cause
+  // that where every report is synced.
+  if (std::ranges::any_of(pending.records, holds_report)) has_deferrable_reports_ = true;
+  return has_deferrable_reports_;
 }
 
 PendingUnit LaneUnits::take(const CommitOutcome& outcome) {

@@ -88,6 +88,7 @@ class LaneUnits {
 
  private:
   void answer_abandoned(PendingUnit& pending);
+  bool is_deferrable(const PendingUnit& pending, const storage::Batch& rows);
 
   const ShardSettings& settings_;
   ShardOutput& output_;
@@ -102,6 +103,7 @@ class LaneUnits {
   Spares<std::vector<PendingReply>, 1> spare_replies_;
   Spares<Bytes, 1'024> spare_changes_;
   bool failing_ = false;
+  bool has_deferrable_reports_ = false;  // Set by the first one; never cleared.
 };
 
 // What it reserved in its lanes is given back if it fails.

@@ -11,6 +11,7 @@
 #include <mutex>
 #include <random>
 #include <string>
+#include <thread>
 
 #include "storage/base/byte_writer.hpp"
 #include "storage/kv/fault_kv.hpp"
@@ -339,6 +340,30 @@ TEST_CASE("Committer commits units nobody waits for in the end", "[committer]") 
   lazy[0].urgent = false;
   bench.committer.submit(bench.a, std::move(lazy));
   CHECK(bench.from_a.await(1).size() == 1);
+}
+
+TEST_CASE("Committer defers a batch only if all its units allow it", "[committer]") {
+  const bool is_admitted = GENERATE(false, true);
+  const std::size_t deferrable = GENERATE(2U, 3U);
+  Bench bench{{.admit_deferred = [=](const Batch&) { return is_admitted; }, .defer_max = never}};
+  auto units = many(3);
+  for (std::size_t n = 0; n < deferrable; ++n) units[2 - n].is_deferrable = true;
+  bench.committer.submit(bench.a, std::move(units));
+  bench.from_a.await(3);
+  CHECK(bench.store.counts().synced == (is_admitted && deferrable == 3 ? 0 : 1));
+}
+
+TEST_CASE("Committer syncs a deferred batch in the end, also after a full disk", "[committer]") {
+  Bench bench{{.admit_deferred = [](const Batch&) { return true; }, .defer_max = Millis{1}}};
+  bench.store.fail_commit(2, Errc::no_space);
+  auto units = many(1);
+  units[0].is_deferrable = true;
+  bench.committer.submit(bench.a, std::move(units));
+  const auto until = std::chrono::steady_clock::now() + deadline;
+  while (bench.store.counts().synced == 0 && std::chrono::steady_clock::now() < until)
+    std::this_thread::sleep_for(Millis{1});
+  CHECK(bench.store.counts().synced == 1);
+  CHECK(bench.store.counts().commits == 3);
 }
 
 TEST_CASE("Committer gathers under load until the batch is full", "[committer]") {

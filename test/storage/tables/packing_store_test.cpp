@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include "storage/base/rng.hpp"
+#include "storage/kv/fault_kv.hpp"
 #include "storage/kv/mem_kv.hpp"
 #include "storage/tables/lane_rows.hpp"
 #include "storage/tables/packing_store.hpp"
@@ -82,15 +83,18 @@ TEST_CASE("A packing store reads like a plain one, through restarts and a full d
       changed[lane].add_step(lane, rng, batch);
     }
     disk.is_full = rng.chance(0.1);
-    if (store->commit(batch, Durability::synced) && plain.commit(batch, Durability::synced))
+    const bool defers = seed > 4 && rng.chance(0.8);
+    if (store->commit(batch, defers ? Durability::deferred : Durability::synced) &&
+        plain.commit(batch, Durability::synced))
       lanes = changed;
     if (!rng.chance(0.1)) continue;
     if (rng.chance(0.03) && store->drain()) REQUIRE(rows_of(disk, Family::log).empty());
-    if (rng.chance(0.5)) {
+    if (rng.chance(0.5) && store->sync_deferred()) {
       store = std::make_unique<PackingStore>(disk, tail_bytes);
       REQUIRE(store->load().has_value());
     }
-    REQUIRE(changes_of(*store) == changes_of(plain));
+    // Only a start reads the state changes, so their deferred deletion need not be visible.
+    if (seed <= 4) REQUIRE(changes_of(*store) == changes_of(plain));
     for (std::uint16_t lane = 0; const LaneModel& each : lanes) {
       const Bytes from = stream_key(lane, "s", each.first),
                   to = stream_key(lane++, "s", each.first + rng.below(500));
@@ -99,8 +103,53 @@ TEST_CASE("A packing store reads like a plain one, through restarts and a full d
       REQUIRE(store->get(Family::stream, to).value() == plain.get(Family::stream, to).value());
     }
   }
+  disk.is_full = false;
+  REQUIRE(store->sync_deferred().has_value());
+  CHECK(changes_of(*store) == changes_of(plain));
   CHECK(rows_of(disk, Family::log).size() < 300);
   CHECK(rows_of(disk, Family::stream).size() < rows_of(plain, Family::stream).size() / 3);
+}
+
+Batch report(std::uint64_t offset, std::size_t bytes = 100) {
+  Batch batch;
+  batch.put(Family::stream, stream_key(0, "s", offset), '\1' + Bytes(bytes, 'v'));
+  batch.put(Family::retained, "topic", std::to_string(offset));
+  return batch;
+}
+
+TEST_CASE("A power loss takes only the newest deferred commits, each of them whole", "[tables]") {
+  FaultKv disk;
+  PackingStore store{disk, 30'000};
+  for (std::uint64_t offset = 1; offset <= 8; ++offset) {
+    const Durability durability = offset == 5 ? Durability::synced : Durability::deferred;
+    REQUIRE(store.commit(report(offset), durability).has_value());
+    CHECK(rows_of(store, Family::stream).size() == offset);
+  }
+  CHECK(disk.counts().commits == 1);
+
+  disk.power_loss();
+  PackingStore restarted{disk, 30'000};
+  REQUIRE(restarted.load().has_value());
+  CHECK(rows_of(restarted, Family::stream).size() == 5);
+  CHECK(restarted.get(Family::retained, "topic").value() == "5");
+}
+
+TEST_CASE("A packing store syncs what it cannot defer", "[tables]") {
+  FaultKv disk;
+  SECTION("a record that is too large for a tail") {
+    PackingStore store{disk, 30'000};
+    REQUIRE(store.commit(report(1, 5'000), Durability::deferred).has_value());
+  }
+  SECTION("more bytes than its bound") {
+    PackingStore store{disk, 30'000};
+    for (std::uint64_t offset = 1; offset <= PackingStore::deferred_bytes_max / 1'000; ++offset)
+      REQUIRE(store.commit(report(offset, 1'000), Durability::deferred).has_value());
+  }
+  SECTION("anything, if it has no tails") {
+    PackingStore store{disk};
+    REQUIRE(store.commit(report(1), Durability::deferred).has_value());
+  }
+  CHECK(disk.counts().synced == 1);
 }
 
 }  // namespace
