@@ -397,7 +397,8 @@ stage_core_bench() {
 }
 
 stage_card() {
-  needs $RELEASE/narud $RELEASE/naru && run_counting as_root "$PYTHON" -B test/bench/card.py
+  needs $RELEASE/narud $RELEASE/naru && run_counting as_root "$PYTHON" -B test/bench/card.py &&
+    run_counting as_root "$PYTHON" -B test/bench/card.py --sensors
 }
 
 stage_soak() {
