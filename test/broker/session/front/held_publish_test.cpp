@@ -97,7 +97,8 @@ TEST_CASE("A client of 3.1.1 the disk has no room for is held, and goes when the
   bench.commit(Errc::no_space);
   CHECK(bench.heard_acks().empty());
   CHECK(bench.core.counters().held_clients == 1);
-  CHECK(bench.publish(2, qos) == 0);  // Nothing is read.
+  CHECK(bench.publish(2, qos) > 0);  // It is read, and left for the client to resend.
+  bench.commit({});
   if (is_measured) {
     bench.pass(Seconds{5});
     CHECK_FALSE(bench.is_closing());
