@@ -137,6 +137,7 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
   if (config.profile == Profile::pi) settings.state_log_bytes = 2'048;
   // Longer than the housekeeper's round, which wakes every shard anyway.
   if (config.profile == Profile::pi && !membership_.cluster) settings.idle_sweep = Millis{1'200};
+  settings.may_defer_writes = config.profile == Profile::pi && !membership_.cluster;
   settings.max_keep_alive_s = config.max_keepalive;
   settings.limits = client_limits(config);
   settings.limits.node_memory = resources_.memory().limit();

@@ -61,6 +61,7 @@ void DeviceReplies::end_turn(LiveSink& live) {
   for (const auto& [device, each] : std::exchange(ready_, {})) {
     const bool is_published = each.connection == 0 && each.followers.empty();
     if (is_published && !publisher_.is_wanted(each.topic)) continue;
+    context_.units.sync_deferred();  // A crash must not take back the version in the message.
     storage::MessageView view;
     view.origin = publisher_.next_origin();
     view.stamp.received_at = context_.wall;

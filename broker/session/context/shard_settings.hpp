@@ -68,6 +68,7 @@ struct ShardSettings : DeliverySettings {
   // on its way from node to node.
   WallMillis clears_kept = 60'000;
   Duration will_grace{10'000'000};   // For clients that were connected when the node stopped.
+  bool may_defer_writes = false;     // See CommitUnit::is_deferrable.
   Duration idle_sweep{0};            // If set, the time between sweeps while nothing is committed.
   TextMap<std::size_t> stream_keys;  // The most keys of a stream in one lane.
   storage::PageStore* queue_pages = nullptr;  // See QueueEntries.

@@ -138,10 +138,15 @@ void LaneUnits::submit(PendingUnit pending, CommitUnit unit, bool urgent) {
   if (is_proposed) return replicated_.add(std::move(pending));
   unit.ticket = ++submitted_;
   unit.urgent = urgent;
-  unit.is_deferrable = !urgent && is_deferrable(pending, unit.rows);
+  unit.is_deferrable = settings_.may_defer_writes && !urgent && is_deferrable(pending, unit.rows);
+  is_last_deferrable_ = unit.is_deferrable;
   unit.gathers = beat_.is_gathering();
   output_.units.push_back(std::move(unit));
   pending_.push_back(std::move(pending));
+}
+
+void LaneUnits::sync_deferred() {
+  if (is_last_deferrable_) submit({}, {}, true);
 }
 
 // Of the units that are not urgent, only the retained messages and the telemetry of QoS 0 may be

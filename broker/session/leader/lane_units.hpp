@@ -67,6 +67,8 @@ class LaneUnits {
   void end_failing();  // Everything that was behind the failure has come back.
 
   bool empty() const { return pending_.empty() && replicated_.empty(); }
+  // Has the committer sync this shard's deferred units now, if there may be any.
+  void sync_deferred();
   bool awaits_committer() const { return !pending_.empty(); }
   std::size_t bytes() const { return bytes_; }
   std::size_t filters() const { return filters_; }  // As changes_filters() has told.
@@ -103,6 +105,7 @@ class LaneUnits {
   Spares<std::vector<PendingReply>, 1> spare_replies_;
   Spares<Bytes, 1'024> spare_changes_;
   bool failing_ = false;
+  bool is_last_deferrable_ = false;      // Any other unit has the earlier ones synced.
   bool has_deferrable_reports_ = false;  // Set by the first one; never cleared.
 };
 

@@ -116,3 +116,16 @@ def test_a_queued_qos_0_message_is_synced(start_pi, join):
     wait_until(lambda: broker.is_disconnected("sleeper"), 20)
     publish_and_await_outcome(broker, join(broker), retain=False)
     assert broker.crash_and_restart().session("sleeper")["queued"] == 1
+
+
+def test_a_crash_does_not_take_back_a_version_that_the_device_has_read(start_pi, join):
+    broker = start_pi()
+    car = join(broker, V5, "car")
+    car.subscribe("$state/car/get/accepted", 0)
+    for speed in range(5):
+        send_speed(broker, car, speed)
+    before = commits(broker)
+    car.publish("$state/car/get", b"")
+    version = json.loads(car.take().payload)["version"]
+    wait_until(lambda: commits(broker) > before, 15, "a sync before the deferral ends")
+    assert broker.crash_and_restart().get("/v1/devices/car/state")["version"] == version
