@@ -129,7 +129,7 @@ std::vector<std::string> replication_problems(const ReplicationStatus& status) {
   std::vector<std::string> problems;
   for (const cluster::MemberNumber each : status.slow_disks) {
     problems.push_back("the disk of node " + std::to_string(each) +
-                       " has been much slower than the others, so they lead its lanes until it "
+                       " has been slow, so other nodes lead its lanes until it "
                        "stays fast; check that disk, and what else writes to it");
   }
   const ReplicaTally tally = tally_replicas(status);

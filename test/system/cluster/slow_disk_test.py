@@ -67,7 +67,7 @@ def reporting(client):
 
 
 def await_handover(nodes, slow):
-    await_problem(nodes[0], f"the disk of node {number_of(slow)} has been much slower")
+    await_problem(nodes[0], f"the disk of node {number_of(slow)} has been slow")
     await_leaders([node for node in nodes if node is not slow])
 
 
