@@ -279,11 +279,14 @@ void LaneRetained::on(hop::RetainedPut& put) {
   // on its way there.
   bool clears = message->view().payload.empty();
   if (!clears && !context_.room.sessions) {
-    // A message with QoS 0 is never sent again, so the one that it replaces must not stay.
-    const RetainedMessage* const replaced = message->view().qos == 0 ? index_.find(topic) : nullptr;
+    // No sender learns that a will or a message with QoS 0 is refused, so the message that it
+    // replaces must not stay. A will that does not fit is tried again.
+    const bool is_qos0 = message->view().qos == 0;
+    const RetainedMessage* const replaced =
+        is_qos0 || message->view().is_will() ? index_.find(topic) : nullptr;
     clears = replaced == nullptr || !fits_in_place(*message, *replaced->message);
     if (clears) ++context_.counters.refused_disk_full;
-    if (replaced == nullptr) return context_.units.refuse(put.reply);
+    if (replaced == nullptr || (clears && !is_qos0)) return context_.units.refuse(put.reply);
   }
   const RetainedMessage* const known = put.repeat == Repeat::none ? nullptr : index_.find(topic);
   if (is_outdated_will(put, known, context_.settings.cluster.member != 0) ||

@@ -49,7 +49,7 @@ def hold(node, client):
 
 
 @pytest.mark.parametrize("clean", [True, False])
-@pytest.mark.parametrize("reply_qos", [0, 1])
+@pytest.mark.parametrize("reply_qos", [0, 1, 2])
 def test_a_held_car_still_runs_and_answers_commands(node, join, clean, reply_qos):
     fill(node, 82)
     car = join(node, V311, "car", clean=clean)
@@ -139,3 +139,23 @@ def test_a_retained_message_with_qos_0_leaves_no_older_one(node, join):
         reader.subscribe(topic, 0)
     first = reader.take()
     assert (first.topic, first.payload) == ("small", b"on")
+
+
+@pytest.mark.parametrize("is_also_queued", [False, True])
+def test_a_retained_will_replaces_the_online_message(node, join, is_also_queued):
+    if is_also_queued:
+        join(node, V5, "logger", **keep(V5)).subscribe("plug/LWT", 1)
+    join(node, V5).publish("plug/LWT", b"Online", 1, retain=True)
+    fill(node, 92)
+    join(node, V311, "plug", will=Will("plug/LWT", b"Offline", 1, True)).close()
+
+    def retained():
+        with contextlib.closing(join(node, V5)) as reader:
+            reader.subscribe("plug/LWT", 0)
+            message = reader.take()
+            return message.retain and message.payload
+    wait_until(lambda: retained() == b"Offline", 30)
+    if is_also_queued:
+        node.disk.empty()
+        logger = join(node, V5, "logger", **keep(V5))
+        assert [logger.take(30).payload for _ in range(2)] == [b"Online", b"Offline"]
