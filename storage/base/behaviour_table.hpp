@@ -36,6 +36,7 @@ enum class Difference : std::uint8_t {
   missed_start_aborts,   // A campaign aborts if it misses its start by `expires_s`.
   typed_command_asks,    // `naru` asks a person who has typed a command before it gives up data.
   script_asks,           // It also asks a script that runs on a terminal.
+  qos2_window_for_all,   // Not only bridges of MQTT 3.x have at most 20 QoS 2 messages in flight.
   window_follows_acks,   // The bytes in flight to an MQTT 3.x client are limited; see InFlight.
   members_get_whole_window,  // max_inflight_messages also replaces a shared subscription's 64.
   qos0_writes_deferred,      // With `profile pi`, QoS 0 messages reach the disk within 30 seconds.
@@ -67,6 +68,7 @@ inline constexpr auto behaviour_table = [] {
       {Difference::missed_start_aborts, release_0_4, newest_behaviour},
       {Difference::typed_command_asks, release_0_4, newest_behaviour},
       {Difference::script_asks, release_0_4, release_0_4},
+      {Difference::qos2_window_for_all, release_0_5, newest_behaviour},
       {Difference::window_follows_acks, release_0_5, newest_behaviour},
       {Difference::members_get_whole_window, release_0_5, newest_behaviour},
       {Difference::qos0_writes_deferred, release_0_5, newest_behaviour},

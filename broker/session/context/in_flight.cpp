@@ -7,19 +7,20 @@
 
 namespace naru::broker {
 
-WindowLimits window_limits(const ShardSettings& settings, std::uint16_t messages, bool is_v5,
-                           std::uint16_t keep_alive_s) {
+WindowLimits window_limits(const ShardSettings& settings, const WindowClient& client) {
   constexpr std::uint16_t qos2_messages = 20;
   constexpr std::uint32_t slow_link_bytes_per_s = 4 << 10;  // 32 kbit/s.
   constexpr std::uint32_t bytes_min = 16 << 10, bytes_max = 256 << 10;
-  WindowLimits window{.messages = messages, .bytes = settings.max_inflight_bytes};
-  if (is_v5 || settings.is_window_configured) return window;
-  window.qos2_messages = qos2_messages;
+  WindowLimits window{.messages = client.messages, .bytes = settings.max_inflight_bytes};
+  if (client.is_v5 || settings.is_window_configured) return window;
+  if (client.is_bridge || applies(settings.fleet.behaviour, Difference::qos2_window_for_all))
+    window.qos2_messages = qos2_messages;
   if (window.bytes == 0 && applies(settings.fleet.behaviour, Difference::window_follows_acks)) {
     window.follows_acks = true;
-    window.bytes = keep_alive_s == 0
-                       ? bytes_max
-                       : std::clamp(keep_alive_s * slow_link_bytes_per_s, bytes_min, bytes_max);
+    window.bytes =
+        client.keep_alive_s == 0
+            ? bytes_max
+            : std::clamp(client.keep_alive_s * slow_link_bytes_per_s, bytes_min, bytes_max);
   }
   return window;
 }

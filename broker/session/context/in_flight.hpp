@@ -30,9 +30,13 @@ struct WindowLimits {
   bool follows_acks = false;  // If set, `bytes` is only the minimum.
 };
 
-// `messages` is the lower of the client's Receive Maximum and ShardSettings::max_inflight.
-WindowLimits window_limits(const ShardSettings& settings, std::uint16_t messages, bool is_v5,
-                           std::uint16_t keep_alive_s);
+struct WindowClient {
+  std::uint16_t messages = 0;  // The lower of its Receive Maximum and ShardSettings::max_inflight.
+  std::uint16_t keep_alive_s = 0;
+  bool is_v5 = false;
+  bool is_bridge = false;
+};
+WindowLimits window_limits(const ShardSettings& settings, const WindowClient& client);
 // Returns how many messages of a shared subscription a member with that window may hold.
 std::uint16_t member_window(const ShardSettings& settings, std::uint16_t messages);
 
@@ -41,6 +45,7 @@ class InFlight {
   InFlight() = default;
   explicit InFlight(const WindowLimits& limits) : limits_(limits) {}
 
+  void set_limits(const WindowLimits& limits) { limits_ = limits; }
   std::size_t messages() const { return messages_; }
   std::uint64_t bytes() const { return bytes_; }
   // A message of any size fits if nothing is in flight.

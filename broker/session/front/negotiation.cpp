@@ -53,7 +53,8 @@ void negotiate(Connection& c, const mqtt::Connect& connect, const ShardSettings&
     c.gateway->is_granted = settings.cluster.supports(feature::gateways);
   }
   const std::uint16_t messages = std::min(terms.receive_maximum, settings.max_inflight);
-  c.outbound.window.set_limits(window_limits(settings, messages, c.is_v5(), terms.keep_alive_s));
+  c.outbound.window.set_limits(
+      window_limits(settings, {messages, terms.keep_alive_s, c.is_v5(), terms.is_bridge}));
 }
 
 void write_connack(Connection& c, bool session_present, const ShardSettings& settings,

@@ -40,6 +40,7 @@ class LaneClients {
   // The client has finished a delivery that its queue does not know. Returns true if it was one of
   // an earlier leader, which has now left the window.
   bool finish_orphan(Session& session);
+  void update_window(Session& session);  // Call it when the session has new subscriptions.
   // A node cannot be reached any more: whoever is connected there is as good as gone.
   void lose(MemberNumber node);
 

@@ -128,6 +128,7 @@ void LaneShard::follow(LaneState& lane, const Record& record, LiveSink& live) {
   } else if (const auto* more = std::get_if<FiltersPut>(&record.body)) {
     parts_->filters.settled(lane, more->session);
     if (Session* const session = lane.find_session(more->session)) {
+      parts_->clients.update_window(*session);
       parts_->commands.queue_all(lane, session->client_id);
     }
   } else if (const auto* appended = std::get_if<StreamAppended>(&record.body)) {

@@ -88,6 +88,8 @@ class SessionQueue {
 
   // A connection begins: everything not done is to be sent again, oldest first.
   void attach(const WindowLimits& window);
+  // Replaces the limits on QoS 2 and on bytes. REQUIRES: the same number of messages.
+  void set_limits(const WindowLimits& window) { backlog().in_flight.set_limits(window); }
   void detach();
   // The client holds a delivery that is not in the queue. It takes a place in the window.
   void add_orphan() { backlog().in_flight.add(1, 0); }

@@ -42,13 +42,26 @@ def test_an_mqtt_3_client_has_20_qos_2_messages_in_flight(broker, join, unique, 
     assert [int(each.payload) for each in received] == list(range(30))
 
 
-def test_a_stalled_mosquitto_bridge_gets_every_qos_2_message(own_broker, join):
-    bridge = (f"connection centre\naddress 127.0.0.1:{own_broker.port}\nremote_clientid site\n"
-              "cleansession false\nnotifications false\ntopic down/# in 2")
+@pytest.mark.parametrize("clean", [True, False])
+def test_an_upgraded_broker_keeps_the_window_of_other_clients(start_broker, join, clean):
+    broker = start_broker("behaviour 0.4")
+    reader, writer = join(broker, V311, clean=clean, keep_alive=30), join(broker)
+    reader.subscribe("orders", 2)
+    for _ in range(30):
+        writer.publish("orders", bytes(10_000), 2)
+    in_flight(broker, reader, 30)
+
+
+@pytest.mark.parametrize("behaviour", ["0.4", "0.5"])
+@pytest.mark.parametrize("clean", ["true", "false"])
+def test_a_stalled_mosquitto_bridge_gets_every_qos_2_message(start_broker, join, behaviour, clean):
+    centre = start_broker(f"behaviour {behaviour}")
+    bridge = (f"connection centre\naddress 127.0.0.1:{centre.port}\nremote_clientid site\n"
+              f"cleansession {clean}\nnotifications false\ntopic down/# in 2")
     with contextlib.closing(Mosquitto(bridge)) as site:
         site.start()
-        wait_until(lambda: (own_broker.session("site") or {}).get("subscriptions"), 30)
-        reader, writer = join(site, V311), join(own_broker)
+        wait_until(lambda: (centre.session("site") or {}).get("subscriptions"), 30)
+        reader, writer = join(site, V311), join(centre)
         reader.subscribe("down/#", 0)
         site.process.send_signal(signal.SIGSTOP)
         try:

@@ -12,7 +12,7 @@ constexpr std::uint16_t any_number = 32'767;
 constexpr std::uint32_t kilobyte = 1'024;
 
 InFlight mqtt3_window(const ShardSettings& settings = {}, std::uint16_t keep_alive_s = 60) {
-  return InFlight{window_limits(settings, any_number, false, keep_alive_s)};
+  return InFlight{window_limits(settings, {any_number, keep_alive_s})};
 }
 
 // Returns how many messages are in flight then.
@@ -29,15 +29,21 @@ void acknowledge(InFlight& window, StoreMillis now) {
 }  // namespace
 
 TEST_CASE("An MQTT 3 client gets nothing while it has 20 QoS 2 messages", "[window]") {
-  ShardSettings settings;
-  settings.fleet.behaviour = GENERATE(Behaviour::release_0_3, newest_behaviour);
-  InFlight window = mqtt3_window(settings);
+  InFlight window = mqtt3_window();
   window.add(1, 10);
   CHECK(fill(window, 2, 10) == 21);
   window.remove(1, 10);
   CHECK_FALSE(window.has_room());
   window.remove(2, 10);
   CHECK(window.has_room());
+}
+
+TEST_CASE("An earlier behaviour limits QoS 2 only for bridges", "[window]") {
+  ShardSettings settings;
+  settings.fleet.behaviour = GENERATE(Behaviour::release_0_3, Behaviour::release_0_4);
+  const bool is_bridge = GENERATE(false, true);
+  InFlight window{window_limits(settings, {any_number, 60, false, is_bridge})};
+  CHECK(fill(window, 2, 10) == (is_bridge ? 20U : any_number));
 }
 
 TEST_CASE("The first window of an MQTT 3 client follows its keep-alive", "[window]") {
@@ -73,7 +79,7 @@ TEST_CASE("The window shrinks again when the link becomes slow", "[window]") {
 
 TEST_CASE("MQTT 5, a configured limit and an earlier behaviour replace the defaults", "[window]") {
   ShardSettings settings;
-  InFlight of_v5{window_limits(settings, any_number, true, 60)};
+  InFlight of_v5{window_limits(settings, {any_number, 60, true})};
   CHECK(fill(of_v5, 2, kilobyte) == any_number);
   std::size_t expected = any_number;
   SECTION("max_inflight_messages") { settings.is_window_configured = true; }
