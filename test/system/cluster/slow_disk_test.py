@@ -89,7 +89,8 @@ def test_lanes_leave_a_slow_disk_until_it_is_fast_again(nodes, join):
         delay_syncs(slow, 0)
         wait_until(lambda: lanes_of(slow, fast) > 80, 120, "the return of the lanes")
     await_settled(nodes)
-    assert "disk_slow" in fast.log() and "disk_fast" in fast.log()
+    wait_until(lambda: "disk_fast" in fast.log(), 30, "the log event")
+    assert "disk_slow" in fast.log()
     assert len(fast.records("telemetry")) == len(reports.waits)
 
 
