@@ -38,7 +38,8 @@ def test_settings_that_differ_are_named(start_cluster):
     # The fixture waits for green, so the differences come afterwards.
     first, second, odd = nodes = start_cluster("", DEFAULT_SECTIONS, prepare)
     odd.settings += "command_prefix cars\n"
-    odd.sections = odd.sections.replace("48h", "1h").replace("rule telemetry", "rule other")
+    odd.sections = (odd.sections.replace("retention 48h", "retention 1h")
+                    .replace("rule telemetry", "rule other"))
     odd.sections += "format csv\n"
     odd.restart()
     expected = ("command_prefix, rule other (missing on this node), "
@@ -51,8 +52,8 @@ def test_settings_that_differ_are_named(start_cluster):
     assert "settings_differ" in first.log() and "sink archive" in first.log()
 
     odd.settings = odd.settings.replace("command_prefix cars", "")
-    odd.sections = (odd.sections.replace("1h", "48h").replace("rule other", "rule telemetry")
-                    .replace("format csv", ""))
+    odd.sections = (odd.sections.replace("retention 1h", "retention 48h")
+                    .replace("rule other", "rule telemetry").replace("format csv", ""))
     odd.restart()
     await_links(nodes)
     wait_until(lambda: not problems(first), 30, "equal settings")
