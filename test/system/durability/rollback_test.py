@@ -157,7 +157,7 @@ def test_a_file_sink_continues_after_a_restore(start_broker, join, tmp_path):
     naru(broker, "store", "backup", tmp_path / "backup")
     publish(join, broker, range(3, 10))
     wait_until(caught_up, 30, "the first records")
-    broker.sections = broker.sections.replace("1h", "1s")
+    broker.sections = broker.sections.replace("rotate_after 1h", "rotate_after 1s")
     publish(join, restore(broker, tmp_path / "backup"), range(10, 25))
 
     def archived():
