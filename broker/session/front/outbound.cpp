@@ -67,7 +67,8 @@ bool is_declined(const Connection& c, const mqtt::Ack& ack) {
 }
 
 // Counts the bytes as a session's queue does.
-mqtt::PacketId offer(OutboundState& state, unsigned qos, const MessageView& view) {
+[[gnu::always_inline]] inline mqtt::PacketId offer(OutboundState& state, unsigned qos,
+                                                   const MessageView& view) {
   return state.window.offer(static_cast<Qos>(qos), view.topic.size() + view.payload.size());
 }
 
@@ -407,8 +408,9 @@ void Outbound::on_clean_ack(Connection& c, PacketType type, const mqtt::Ack& ack
     }
     state.commands.erase(command);
   }
-  send_queued(c);
-  if (state.window.has_room() && std::exchange(state.has_deferred_commands, false)) {
+  state.waiting.empty() ? retained_.go_on(c) : send_queued(c);
+  if (state.has_deferred_commands && state.window.has_room()) {
+    state.has_deferred_commands = false;
     context_.to_leader(c.lane).emplace_back(hop::CommandOffer{c.client_id, c.id});
   }
 }
