@@ -4,7 +4,7 @@ import argparse
 import asyncio
 import os
 
-import rattler
+import rattler  # type: ignore[import-not-found]  # It is installed only where it is needed.
 
 
 async def install(directory: str, packages: list[str]) -> None:

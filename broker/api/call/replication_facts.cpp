@@ -127,6 +127,7 @@ std::string_view cluster_state(const std::vector<MemberFacts>& members,
 std::vector<std::string> replication_problems(const ReplicationStatus& status) {
   if (!status.has_majority) return {minority_problem(status)};
   std::vector<std::string> problems;
+  problems.reserve(status.slow_disks.size());
   for (const cluster::MemberNumber each : status.slow_disks) {
     problems.push_back("the disk of node " + std::to_string(each) +
                        " has been slow, so other nodes lead its lanes until it "
