@@ -176,6 +176,11 @@ def test_v5_an_interval_counts_from_the_end_of_the_connection(own_broker, join, 
 
 def test_v5_an_interval_ends_across_a_crash(own_broker, join, dial):
     sleep_subscribed(own_broker, join, V5, **keep(V5, 1))
+
+    def is_stored_as_offline():  # Otherwise a cluster gives the session ten more seconds.
+        session = own_broker.session("sleeper")
+        return session is None or session["disconnected_at"]
+    wait_until(is_stored_as_offline)
     own_broker.crash_and_restart()
     gone(own_broker, "sleeper")
     assert not present(own_broker, dial, V5, "sleeper")

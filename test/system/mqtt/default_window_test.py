@@ -5,7 +5,7 @@ import signal
 
 import pytest
 from mosquitto_server import Mosquitto
-from narud_server import wait_until
+from narud_server import Server, wait_until
 from paho.mqtt.packettypes import PacketTypes
 from paho.mqtt.properties import Properties
 from raw_mqtt import V5, V311, Kind, keep
@@ -103,7 +103,8 @@ def test_the_window_of_a_shared_subscription(start_broker, join, settings, windo
 
 
 @pytest.mark.parametrize("line", ["message_size_limit 0", "max_packet_size 0"])
-def test_paho_for_python_can_read_the_connack_without_a_size_limit(start_broker, join, line):
-    connack = join(start_broker(line), V5).connack
+def test_paho_for_python_can_read_the_connack_without_a_size_limit(join, line):
+    with contextlib.closing(Server(line)) as single_node:  # A cluster always has a limit.
+        connack = join(single_node.start(), V5).connack
     properties, _ = Properties(PacketTypes.CONNACK).unpack(connack.raw[2:])
     assert properties.MaximumPacketSize > 2 << 20
