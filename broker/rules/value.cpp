@@ -80,7 +80,7 @@ Value value_of(const JsonSpan& span, Texts& texts) {
 }
 
 Value number_in_cell(const Value& value) {
-  // 7,5 has a decimal comma, and 1,200.25 a decimal point. 7,500 can be either, so it is no number.
+  // 7,5 has a decimal comma, and 1,200.25 a decimal point. 7,500 is ambiguous, so it stays text.
   if (value.is_cell && value.text.find(',') != BytesView::npos) {
     const auto by_comma = plain_number(value.text, DecimalMark::comma);
     const auto by_point = plain_number(value.text, DecimalMark::point);

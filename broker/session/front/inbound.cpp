@@ -195,9 +195,9 @@ void Inbound::accept(Connection& c, const mqtt::Publish& p, std::uint32_t delay_
   }
   // A held client gets no PUBREC, so it would never release its reply.
   const bool is_never_released = c.reading.is_held && p.qos == Qos::exactly_once;
-  if (is_reply &&
-      (is_never_released ||
-       (c.is_gateway_bridge() && mqtt::find_user_property(p.properties, mqtt::early_property)))) {
+  const bool is_early_reply = is_reply && c.is_gateway_bridge() &&
+                              mqtt::find_user_property(p.properties, mqtt::early_property);
+  if (is_early_reply || (is_reply && is_never_released)) {
     if (auto reply = parse_command_reply(context_, c, topic_, p.topic, p.payload))
       context_.to_leader(cluster::lane_of(topic_.owner)).emplace_back(std::move(*reply));
     return discard(c, p, ReasonCode::success);
