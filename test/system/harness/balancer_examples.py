@@ -29,6 +29,8 @@ def balanced_cluster(name, is_replicated, servers, directory):
     port, files_max = free_port(), resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     Authority(directory).issue("server", "localhost")
     text = (ROOT / "deploy/examples" / BALANCERS[name]).read_text()
+    for pattern in r"(bind|listen) :?1883", *(rf"10\.0\.0\.{n}:1884" for n in (1, 2, 3)):
+        assert len(re.findall(pattern, text)) == 1, f"{pattern} in the example of {name}"
     changes = {
         r"\b1884\b": str(free_port()),
         r"\b8080\b": str(free_port()),
