@@ -38,11 +38,12 @@ void try_job(BytesView body) {
   const AwsMessage request{body};
   CommandRow row;
   row.steps.emplace_back();
+  row.expires_at = 1;
   if (check_job_request(request) || read_execution_status(request, true, row.steps[0].state)) {
     return;
   }
   row.result = request.member("statusDetails").raw;
-  NARU_CHECK(is_json(job_execution_json(row, true)));
+  NARU_CHECK(is_json(job_execution_json(row, send_of(decide(row, {}, CommandPurpose::reported_job)))));
 }
 
 Bytes packets_of(BytesView input, std::size_t read_size) {

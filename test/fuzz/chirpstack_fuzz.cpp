@@ -30,7 +30,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   storage::CommandRow command;
   command.payload = body;
   command.expires_wall = now;
-  const auto downlink = downlink_json(command);
-  NARU_CHECK(!downlink || is_json(*downlink));
+  command.expires_at = 1;
+  command.steps.emplace_back();
+  const auto send = send_of(decide(command, {}, CommandPurpose::delivery));
+  NARU_CHECK(!check_downlink(command) || (send && is_json(downlink_json(*send))));
   return 0;
 }

@@ -10,7 +10,6 @@
 #include "broker/session/context/command_route.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/session/leader/lane_commands.hpp"
-#include "broker/session/leader/lane_guards.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "broker/session/publish/publisher.hpp"
 #include "broker/shard/shard_core.hpp"
@@ -42,6 +41,26 @@ Bytes why_unreachable(ShardCore& core, LaneState& lane, const Bytes& device, Byt
               : "");
 }
 
+// Returns an empty string unless the gate keeps the command from its device.
+Bytes explain_verdict(const CommandVerdict& decided) {
+  using enum verdict::Wait::Reason;
+  const auto* const wait = std::get_if<verdict::Wait>(&decided);
+  switch (wait != nullptr ? wait->reason : ended) {
+    case restore:
+      return "It is held, because it comes from a backup and may have run already. See naru held.";
+    case clock:
+      return "It is held, because the broker started with a wrong clock and it may have expired. "
+             "See naru held.";
+    case sender: return "This node cannot confirm that its sender may still send it.";
+    case waiting_guard: return "The guard is waiting: " + wait->guard_failure + ".";
+    case device:
+    case ended:
+    case overdue:
+    case guard: break;
+  }
+  return {};
+}
+
 }  // namespace
 
 Bytes warn_of_job_id(const ShardCore& core, BytesView name, BytesView id) {
@@ -54,14 +73,12 @@ Bytes warn_of_job_id(const ShardCore& core, BytesView name, BytesView id) {
 }
 
 QueuedReason find_queued_reason(ShardCore& core, const CommandRow& command) {
-  const auto hold = core.lanes().commands().holds().reason(
-      core.lanes().lane(cluster::lane_of(command.device)), command);
-  if (hold == CommandHolds::Reason::restore)
-    return {"It is held, because it comes from a backup and may have run already. See naru held."};
-  if (hold == CommandHolds::Reason::clock)
-    return {
-        "It is held, because the broker started with a wrong clock and it may have expired. See "
-        "naru held."};
+  const Bytes& device = command.device;
+  LaneState& lane = core.lanes().lane(cluster::lane_of(device));
+  const CommandVerdict decided =
+      core.lanes().commands().decide(lane, command, CommandPurpose::preview);
+  if (waits_for(decided, {verdict::Wait::Reason::restore, verdict::Wait::Reason::clock}))
+    return {explain_verdict(decided)};
   if (const BytesView fault = core.lanes().commands().reply_fault(command); !fault.empty())
     return {"The device's reply could not be read: " + Bytes{fault} + "."};
   const auto* const attachment = core.lanes().parts().gateways.serving(command.device);
@@ -69,8 +86,6 @@ QueuedReason find_queued_reason(ShardCore& core, const CommandRow& command) {
     return {"The gateway '" + attachment->gateway + "' has not reported it as delivered."};
   if (state_of(command) != CommandState::queued) return {};
   const ShardSettings& settings = core.settings();
-  const Bytes& device = command.device;
-  LaneState& lane = core.lanes().lane(cluster::lane_of(device));
   const Presence* const presence = core.lanes().present(device);
   const Bytes topic = command_topic(settings.command_prefix, device, command.id);
   const auto filters = filters_of_device(core, lane, device);
@@ -85,10 +100,7 @@ QueuedReason find_queued_reason(ShardCore& core, const CommandRow& command) {
     add(may_be_job ? find_mistaken_filter(settings, *filters, device)
                    : find_command_obstacle(settings, *filters, device, {device, command.id}));
   }
-  if (const auto guard = LaneGuards::find(lane, command); guard && guard->waits) {
-    const Bytes failure = core.lanes().guards().check(lane, device, *guard);
-    if (!failure.empty()) add("The guard is waiting: " + failure + ".");
-  }
+  add(explain_verdict(decided));
   const bool is_subscribed =
       (presence != nullptr && presence->takes_commands) || command.session != 0;
   const bool awaits_fetch =

@@ -36,9 +36,8 @@ bool is_map_of_strings(const JsonSpan& value) {
 
 void add_job_state(JsonObjectWriter& out, const CommandRow& row) {
   out.text("status", job_status(state_of(row)));
-  // A guard's reason quotes tags and state, which MQTT clients must not read.
-  if (state_of(row) == CommandState::rejected && row.result.starts_with(R"({"reason":"guard: )")) {
-    out.raw("statusDetails", R"({"reason":"guard: the condition is not met"})");
+  if (is_guard_rejection(row)) {
+    out.raw("statusDetails", hidden_guard_result);
   } else if (is_map_of_strings(whole_json(row.result))) {
     out.raw("statusDetails", row.result);
   }
@@ -66,12 +65,16 @@ std::uint64_t job_version(const CommandRow& row) {
   return 1 + static_cast<std::uint64_t>(std::ranges::count_if(row.steps, is_counted));
 }
 
-Bytes job_execution_json(const CommandRow& row, bool with_document) {
+Bytes job_document(const verdict::Send& send) {
+  return execution_document(send.command().name, send.command().payload);
+}
+
+Bytes job_execution_json(const CommandRow& row, const std::optional<verdict::Send>& send) {
   JsonObjectWriter out;
   add_job_summary(out, row);
   add_job_state(out, row);
   out.text("thingName", row.device);
-  if (with_document) out.raw("jobDocument", execution_document(row.name, row.payload));
+  if (send) out.raw("jobDocument", job_document(*send));
   return out.finish();
 }
 

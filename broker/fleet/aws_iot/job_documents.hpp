@@ -8,7 +8,7 @@
 #include <span>
 
 #include "broker/fleet/aws_iot/aws_message.hpp"
-#include "broker/session/command/ledger.hpp"
+#include "broker/session/command/command_gate.hpp"
 #include "broker/session/topics/aws_commands.hpp"
 
 namespace naru::broker {
@@ -22,7 +22,9 @@ struct ExecutionError {
 bool is_job_in_progress(CommandState state);
 // Counts the device's updates and the end of the job, from 1.
 std::uint64_t job_version(const CommandRow& row);
-Bytes job_execution_json(const CommandRow& row, bool with_document);
+Bytes job_document(const verdict::Send& send);
+// The execution has its document only with `send`.
+Bytes job_execution_json(const CommandRow& row, const std::optional<verdict::Send>& send);
 Bytes job_state_json(const CommandRow& row);
 // The job execution event of a job that has ended.
 Bytes job_event_topic(const CommandRow& row);

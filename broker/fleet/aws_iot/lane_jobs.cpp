@@ -92,8 +92,9 @@ bool LaneJobs::is_job(const CommandRow& row) const {
 }
 
 bool LaneJobs::is_held(LaneState& lane, const CommandRow& row) {
-  if (commands_.holds().has(lane, row)) return true;
-  return state_of(row) <= CommandState::delivered && commands_.defer(lane, row);
+  using enum verdict::Wait::Reason;
+  return waits_for(commands_.pass_gate(lane, row, CommandPurpose::preview),
+                   {clock, restore, sender, waiting_guard});
 }
 
 LaneJobs::Rows LaneJobs::pending(LaneState& lane, BytesView device) {
@@ -110,17 +111,17 @@ LaneJobs::Rows LaneJobs::pending(LaneState& lane, BytesView device) {
 
 bool LaneJobs::hand_out(LaneState& lane, const CommandRow& row) {
   if (state_of(row) > CommandState::delivered) return true;
-  if (!commands_.pass_guard(lane, row)) return false;
+  if (!send_of(commands_.pass_gate(lane, row, CommandPurpose::delivery))) return false;
   commands_.step(lane, Bytes{row.device}, Bytes{row.id}, CommandState::delivered, true);
   return true;
 }
 
-bool LaneJobs::shows_document(LaneState& lane, const CommandRow& row) {
-  const CommandState state = state_of(row);
-  if (state == CommandState::rejected) return !LaneGuards::find(lane, row);
-  if (has_ended(state)) return device_may_report(state);
-  return !is_job_overdue(row, context_) &&
-         (!awaits_first_report(row) || commands_.may_repeat(lane, row));
+std::optional<verdict::Send> LaneJobs::allow_document(LaneState& lane, const CommandRow& row) {
+  if (!has_ended(state_of(row)) && is_job_overdue(row, context_)) return std::nullopt;
+  const bool is_queued = state_of(row) == CommandState::queued;  // Only other programs get it.
+  const CommandPurpose purpose = is_queued || awaits_first_report(row) ? CommandPurpose::started_job
+                                                                       : CommandPurpose::reported_job;
+  return send_of(commands_.pass_gate(lane, row, purpose));
 }
 
 const CommandRow* LaneJobs::next_job(LaneState& lane, const Rows& rows, bool is_fetch) {
@@ -202,7 +203,7 @@ void LaneJobs::start_next(Exchange& exchange) {
   const CommandRow* const row = next_job(exchange.lane, pending(exchange.lane, thing), true);
   if (row == nullptr) return;
   const Bytes id = row->id;
-  const bool with_document = shows_document(exchange.lane, *row);
+  const auto send = allow_document(exchange.lane, *row);
   if (!is_job_in_progress(state_of(*row))) {
     const CommandState started =
         starts_as_accepted(context_) ? CommandState::accepted : CommandState::running;
@@ -215,8 +216,8 @@ void LaneJobs::start_next(Exchange& exchange) {
     commands_.append_step(exchange.lane, thing, id, started,
                           exchange.message.member("statusDetails").raw, exchange.unit);
   }
-  exchange.response.raw(
-      "execution", job_execution_json(*commands_.latest(exchange.lane, thing, id), with_document));
+  exchange.response.raw("execution",
+                        job_execution_json(*commands_.latest(exchange.lane, thing, id), send));
 }
 
 LaneJobs::Outcome LaneJobs::describe(Exchange& exchange) {
@@ -226,8 +227,8 @@ LaneJobs::Outcome LaneJobs::describe(Exchange& exchange) {
       is_next ? next_job(exchange.lane, pending(exchange.lane, exchange.request.thing), is_fetch)
               : find_job(exchange);
   if (row == nullptr) return is_next ? Outcome{} : no_execution(exchange.request.name);
-  const bool with_document = shows_document(exchange.lane, *row) && is_fetch;
-  exchange.response.raw("execution", job_execution_json(*row, with_document));
+  const auto send = is_fetch ? allow_document(exchange.lane, *row) : std::nullopt;
+  exchange.response.raw("execution", job_execution_json(*row, send));
   return std::nullopt;
 }
 
@@ -239,8 +240,8 @@ LaneJobs::Outcome LaneJobs::update(Exchange& exchange) {
   }
   const CommandRow* row = find_job(exchange);
   if (row == nullptr) return no_execution(exchange.request.name);
-  const bool with_document =
-      message.flag("includeJobDocument", false) && shows_document(exchange.lane, *row);
+  const auto send = message.flag("includeJobDocument", false) ? allow_document(exchange.lane, *row)
+                                                              : std::nullopt;
   CommandState state{};
   Outcome error = read_execution_status(message, true, state);
   const BytesView details = message.member("statusDetails").raw;
@@ -263,9 +264,7 @@ LaneJobs::Outcome LaneJobs::update(Exchange& exchange) {
   if (error || message.flag("includeJobExecutionState", false)) {
     exchange.response.raw("executionState", job_state_json(*row));
   }
-  if (!error && with_document) {
-    exchange.response.raw("jobDocument", execution_document(row->name, row->payload));
-  }
+  if (!error && send) exchange.response.raw("jobDocument", job_document(*send));
   return error;
 }
 
@@ -415,7 +414,8 @@ std::optional<DeviceReplies::Reply> LaneJobs::next_notice(LaneState& lane, Bytes
                                    clients_.find(device) != nullptr &&
                                    publisher_.has_subscriber(topic);
     const bool has_started = is_job_in_progress(state_of(*rows.front()));
-    if (!may_reach_program || (!has_started && !commands_.may_repeat(lane, *rows.front())))
+    if (!may_reach_program || (!has_started && !send_of(commands_.pass_gate(
+                                                   lane, *rows.front(), CommandPurpose::repeat))))
       return std::nullopt;
   }
   const CommandRow* const next = next_job(lane, rows, is_fetch);
@@ -428,7 +428,7 @@ std::optional<DeviceReplies::Reply> LaneJobs::next_notice(LaneState& lane, Bytes
   }
   JsonObjectWriter notice;
   if (next != nullptr)
-    notice.raw("execution", job_execution_json(*next, shows_document(lane, *next)));
+    notice.raw("execution", job_execution_json(*next, allow_document(lane, *next)));
   return DeviceReplies::Reply::instruction(topic,
                                            AwsMessage{{}}.finish_response(notice, context_.wall));
 }

@@ -84,8 +84,9 @@ class LaneJobs {
   // Call before the device gets the document. Returns false if the guard fails. The job becomes
   // `delivered`, so that the reports on it are not checked again, and no subscription brings it.
   bool hand_out(LaneState& lane, const CommandRow& row);
-  // Returns false if the job is withdrawn, expired or stopped by its guard. Call after hand_out().
-  bool shows_document(LaneState& lane, const CommandRow& row);
+  // Returns nothing if the job is withdrawn, expired or stopped by its guard. Call it after
+  // hand_out(), which has checked a job that is `delivered`.
+  std::optional<verdict::Send> allow_document(LaneState& lane, const CommandRow& row);
   const CommandRow* next_job(LaneState& lane, const Rows& rows, bool is_fetch);
 
   LaneContext& context_;

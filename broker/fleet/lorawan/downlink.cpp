@@ -22,6 +22,19 @@ bool is_frame_payload(const JsonSpan& data) {
   return bytes && bytes->size() <= frame_payload_bytes_max;
 }
 
+struct DownlinkFields {
+  std::uint64_t port = 0;  // 0 if it is not a whole number.
+  JsonSpan data, values, confirmed;
+};
+
+DownlinkFields downlink_fields(const storage::CommandRow& command) {
+  static const std::array<JsonPath, 4> paths{{{"fPort"}, {"data"}, {"object"}, {"confirmed"}}};
+  std::array<JsonSpan, paths.size()> found;
+  if (!scan_json(command.payload, paths, found)) return {};
+  const bool has_port = found[0].kind == JsonSpan::Kind::number;
+  return {has_port ? parse_whole_number(found[0].raw).value_or(0) : 0, found[1], found[2], found[3]};
+}
+
 }  // namespace
 
 Bytes downlink_id(const storage::CommandRow& command) {
@@ -34,20 +47,14 @@ Bytes downlink_id(const storage::CommandRow& command) {
   return text;
 }
 
-Result<Bytes> downlink_json(const storage::CommandRow& command) {
+Result<void> check_downlink(const storage::CommandRow& command) {
   using enum JsonSpan::Kind;
-  static const std::array<JsonPath, 4> paths{{{"fPort"}, {"data"}, {"object"}, {"confirmed"}}};
-  std::array<JsonSpan, paths.size()> found;
-  if (!scan_json(command.payload, paths, found)) found = {};
-  const auto& [port, data, values, confirmed] = found;
+  const auto [port, data, values, confirmed] = downlink_fields(command);
   const auto fail = [](const char* text) { return Error{Errc::invalid, text}; };
   if ((data.kind == missing) == (values.kind == missing)) {
     return fail(R"(a downlink needs either data or object, as in {"fPort":10,"data":"AQ=="})");
   }
-  const std::uint64_t port_number =
-      port.kind == number ? parse_whole_number(port.raw).value_or(0) : 0;
-  if (port_number < 1 || port_number > 255)
-    return fail("fPort must be a whole number from 1 to 255");
+  if (port < 1 || port > 255) return fail("fPort must be a whole number from 1 to 255");
   if (data.kind != missing && !is_frame_payload(data)) {
     return fail("data must be at most 242 bytes in base64");
   }
@@ -55,22 +62,27 @@ Result<Bytes> downlink_json(const storage::CommandRow& command) {
   if (confirmed.kind != missing && confirmed.kind != boolean) {
     return fail("confirmed must be true or false");
   }
+  return {};
+}
+
+Bytes downlink_json(const verdict::Send& send) {
+  const storage::CommandRow& command = send.command();
+  const DownlinkFields fields = downlink_fields(command);
   Bytes expiry;
   append_iso_time(expiry, static_cast<std::int64_t>(command.expires_wall), 0);
   JsonObjectWriter downlink;
   downlink.text("id", downlink_id(command));
   downlink.text("devEui", command.device);
   downlink.raw("confirmed", is_confirmed(command) ? "true" : "false");
-  downlink.number("fPort", port_number);
-  data.kind != missing ? downlink.raw("data", data.raw) : downlink.raw("object", values.raw);
+  downlink.number("fPort", fields.port);
+  fields.data.kind != JsonSpan::Kind::missing ? downlink.raw("data", fields.data.raw)
+                                              : downlink.raw("object", fields.values.raw);
   downlink.text("expiresAt", expiry);
   return downlink.finish();
 }
 
 bool is_confirmed(const storage::CommandRow& command) {
-  static const std::array<JsonPath, 1> path{{{"confirmed"}}};
-  std::array<JsonSpan, 1> found;
-  return !scan_json(command.payload, path, found) || found[0].raw != "false";
+  return downlink_fields(command).confirmed.raw != "false";
 }
 
 }  // namespace naru::broker

@@ -5,8 +5,8 @@
 // Pure functions. Any thread.
 #pragma once
 
+#include "broker/session/command/command_gate.hpp"
 #include "storage/base/result.hpp"
-#include "storage/tables/records.hpp"
 
 namespace naru::broker {
 
@@ -16,7 +16,9 @@ Bytes downlink_id(const storage::CommandRow& command);
 
 // The command's payload must have `fPort` and either `data` or `object`, and may have `confirmed`.
 // ChirpStack would only log a wrong one.
-Result<Bytes> downlink_json(const storage::CommandRow& command);
+Result<void> check_downlink(const storage::CommandRow& command);
+// REQUIRES: check_downlink() accepts the command.
+Bytes downlink_json(const verdict::Send& send);
 // Returns false if the device is not asked to acknowledge the downlink.
 bool is_confirmed(const storage::CommandRow& command);
 

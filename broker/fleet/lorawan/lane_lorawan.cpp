@@ -171,26 +171,26 @@ bool LaneLorawan::offer(LaneState& lane, const CommandRow& command) {
   }
   for (const CommandRow* each : lane.ledger().open_of(device)) {
     const CommandRow& now = *commands_.latest(lane, device, each->id);
-    const bool is_due = state_of(now) == CommandState::queued &&
-                        now.expires_at > context_.store_now && now.expires_wall > context_.wall;
+    // ChirpStack discards a downlink by the wall clock.
+    const bool is_due = state_of(now) == CommandState::queued && now.expires_wall > context_.wall;
     if (is_due && has_room() && !has_downlink(row, now)) send_downlink(lane, *each, row);
   }
   return true;
 }
 
 void LaneLorawan::send_downlink(LaneState& lane, const CommandRow& command, LorawanRow& row) {
-  const Result<Bytes> payload = downlink_json(command);
-  if (!payload) {
-    return commands_.stop(lane, command, CommandState::rejected, payload.error().text);
-  }
-  if (!commands_.pass_guard(lane, command)) return;
+  if (const Result<void> checked = check_downlink(command); !checked)
+    return commands_.stop(lane, command, CommandState::rejected, checked.error().text);
+  const auto send = send_of(commands_.pass_gate(lane, command, CommandPurpose::delivery));
+  if (!send) return;
+  const Bytes payload = downlink_json(*send);
   const Bytes topic = downlink_topic(row.application, command.device);
   storage::MessageView view;
   view.stamp.received_at = context_.wall;
   view.expires_at = command.expires_at;
   view.qos = 1;
   view.topic = topic;
-  view.payload = *payload;
+  view.payload = payload;
   row.downlinks.push_back({command.id, command.created_at});
   UnitDraft unit{context_.units};
   rows_.put(lane, lorawan_row_name(command.device), storage::encode_row(row), unit);

@@ -69,13 +69,12 @@ bool CommandCopies::send(LaneState& lane, const CommandRow& row, ConnectionId co
                          BytesView tag) {
   LaneCommands& commands = parts_.commands;
   const CommandRow& latest = *commands.latest(lane, row.device, row.id);
-  if (has_ended(state_of(latest)) || latest.expires_at <= context_.store_now ||
-      context_.ask(&CommandDelivery::claims, latest))
-    return false;
-  const bool may_send = state_of(latest) <= CommandState::sent ? commands.pass_guard(lane, row)
-                                                               : commands.may_repeat(lane, row);
-  if (!may_send) return false;
-  const storage::MessageRef message = commands.message_of(latest);
+  if (context_.ask(&CommandDelivery::claims, latest)) return false;
+  const CommandPurpose purpose =
+      state_of(latest) <= CommandState::sent ? CommandPurpose::delivery : CommandPurpose::repeat;
+  const auto send = send_of(commands.pass_gate(lane, row, purpose));
+  if (!send) return false;
+  const storage::MessageRef message = commands.message_of(*send);
   storage::MessageView view = message->view();
   Bytes properties{view.properties};
   if (const auto guard = LaneGuards::find(lane, row))

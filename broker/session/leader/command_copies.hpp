@@ -1,7 +1,7 @@
 // broker/session/leader/command_copies.hpp
 //
 // CommandCopies sends commands outside a session's queue: to the gateway of their device, and to a
-// client that asks for them. Each copy passes expiry, holds and the guard anew.
+// client that asks for them. Each copy passes the gate anew.
 //
 // No IO. Used on one shard. Owned by LaneParts. It has no state.
 #pragma once

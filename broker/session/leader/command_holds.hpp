@@ -14,6 +14,7 @@
 #include <set>
 #include <utility>
 
+#include "broker/session/command/command_gate.hpp"
 #include "broker/session/leader/device_rows.hpp"
 #include "broker/session/leader/lane_context.hpp"
 
@@ -29,7 +30,7 @@ struct HoldRow {
 
 class CommandHolds {
  public:
-  enum class Reason : std::uint8_t { none, clock, restore };
+  using Reason = CommandHold;
   using Names = std::set<std::pair<Bytes, Bytes>>;  // Device and id.
 
   // How this run began.

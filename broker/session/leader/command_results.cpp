@@ -9,11 +9,6 @@ namespace {
 
 constexpr BytesView erased_rejection = R"({"reason":"guard: the values were erased"})";
 
-bool has_guard_result(const CommandRow& command) {
-  return state_of(command) == CommandState::rejected &&
-         command.result.starts_with(R"({"reason":"guard: )");
-}
-
 }  // namespace
 
 void CommandResults::note_rejection(LaneState& lane, const CommandRow& command,
@@ -36,7 +31,7 @@ std::optional<MeasurementTimes> CommandResults::times_of(const LaneState& lane,
                                                          const CommandRow& command) const {
   MeasurementTimes times;
   if (command.result.empty() || command.result == erased_rejection) return times;
-  if (has_guard_result(command)) {
+  if (is_guard_rejection(command)) {
     const Bytes* const stored =
         rows_.latest(lane, {DeviceRowKind::measurement_times, name_in(command.device, command.id)});
     MeasurementRow row;
@@ -61,7 +56,7 @@ Bytes CommandResults::event_properties(const LaneState& lane, const CommandRow& 
 }
 
 Bytes CommandResults::erased_result(const CommandRow& command) {
-  return Bytes{has_guard_result(command) ? erased_rejection : BytesView{}};
+  return Bytes{is_guard_rejection(command) ? erased_rejection : BytesView{}};
 }
 
 }  // namespace naru::broker

@@ -118,13 +118,14 @@ void CommandSenders::watch(const CommandSender& sender) {
   if (sender.ends_at != 0) decide_at_ = std::min(decide_at_, sender.ends_at);
 }
 
-bool CommandSenders::defer(const LaneState& lane, const CommandRow& command) {
+bool CommandSenders::is_confirmed(const LaneState& lane, const CommandRow& command) const {
+  return right_of(find(lane, command)) == Right::valid;
+}
+
+void CommandSenders::defer(const LaneState& lane, const CommandRow& command) {
   const CommandSender sender = find(lane, command);
-  if (right_of(sender) == Right::valid) return false;
-  if (!has_ended(state_of(command)))
-    charge(command, sender).deferred.emplace(command.created_at, command.id);
+  charge(command, sender).deferred.emplace(command.created_at, command.id);
   watch(sender);
-  return true;
 }
 
 void CommandSenders::decide_account(LaneState& lane, BytesView device, Account& account,

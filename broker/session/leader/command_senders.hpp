@@ -59,8 +59,10 @@ class CommandSenders {
 
   void use_tokens(LimitedTokens tokens);
   Right right_of(const CommandSender& sender) const;
-  // Returns true if the command must not be delivered now. decide() returns it later.
-  bool defer(const LaneState& lane, const CommandRow& command);
+  // Returns false if the command must not be delivered now.
+  bool is_confirmed(const LaneState& lane, const CommandRow& command) const;
+  // Call when that has kept an open command from its device. decide() returns it later.
+  void defer(const LaneState& lane, const CommandRow& command);
   // Returns the decisions that are due, each device's releases in the order of creation. Call it
   // regularly, and act on the result before the ledger changes.
   std::vector<Decision> decide();

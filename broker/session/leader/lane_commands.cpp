@@ -12,6 +12,7 @@
 #include "broker/session/leader/command_quota.hpp"
 #include "broker/session/leader/device_event.hpp"
 #include "broker/session/leader/lane_parts.hpp"
+#include "broker/session/topics/aws_topics.hpp"
 #include "broker/session/topics/device_topics.hpp"
 #include "broker/text/json/exact_json.hpp"
 #include "broker/text/json/json_object_writer.hpp"
@@ -44,7 +45,7 @@ bool was_stopped_by_guard(const CommandRow& row) {
   return state_of(row) == CommandState::rejected &&
          (row.steps[row.steps.size() - 2].state <= CommandState::sent ||
           (row.steps[row.steps.size() - 2].state == CommandState::delivered &&
-           row.result.starts_with(R"({"reason":"guard: )")));
+           is_guard_rejection(row)));
 }
 
 }  // namespace
@@ -58,18 +59,33 @@ LaneCommands::LaneCommands(LaneContext& context, LaneParts& parts, Publisher& pu
       results_(context, parts.rows),
       senders_(context, parts.rows) {}
 
-// A command as its device gets it.
-MessageRef LaneCommands::message_of(const CommandRow& row) {
-  const Bytes topic = command_topic(context_.settings.command_prefix, row.device, row.id);
+Bytes LaneCommands::body_of(const CommandRow& row) const {
   nlohmann::ordered_json body;
   body["id"] = row.id;
   body["name"] = row.name;
   body["payload"] = parse_exact_json(row.payload, scan_depth_max).value_or(row.payload);
   body["expires_at"] = row.expires_wall;
   const CommandSigner* const signer = context_.settings.fleet.signer.get();
-  if (signer != nullptr) body["device"] = row.device;
-  const Bytes payload =
-      signer != nullptr ? signer->sign(dump_exact_json(body)) : dump_exact_json(body);
+  if (signer == nullptr) return dump_exact_json(body);
+  body["device"] = row.device;
+  return signer->sign(dump_exact_json(body));
+}
+
+MessageRef LaneCommands::message_of(const verdict::Send& send) {
+  return make_message(send.command());
+}
+
+MessageRef LaneCommands::message_of(const verdict::Send& send, const MessageRef& queued) {
+  MessageView view = queued->view();
+  if (is_aws_topic(view.topic)) return queued;  // That form has no signature.
+  const Bytes body = body_of(send.command());
+  view.payload = body;
+  return Message::make(view);
+}
+
+MessageRef LaneCommands::make_message(const CommandRow& row) {
+  const Bytes topic = command_topic(context_.settings.command_prefix, row.device, row.id);
+  const Bytes payload = body_of(row);
   Bytes properties;
   ByteWriter writer{properties};
   writer.u8(response_topic);
@@ -88,7 +104,8 @@ MessageRef LaneCommands::message_of(const CommandRow& row) {
 }
 
 // The command as it will be once everything appended is committed.
-const CommandRow* LaneCommands::latest(LaneState& lane, BytesView device, BytesView id) {
+const CommandRow* LaneCommands::latest(const LaneState& lane, BytesView device,
+                                       BytesView id) const {
   const auto found = latest_[lane.lane()].find(name_in(device, id));
   return found != latest_[lane.lane()].end() ? &found->second.row : lane.ledger().find(device, id);
 }
@@ -130,7 +147,7 @@ MessageRef LaneCommands::reserve_in_session(LaneState& lane, CommandRow& row) {
   Session& session = *client->session;
   if (!takes_commands(context_.settings, session.filters, row.device, row.id)) return nullptr;
   MessageRef message =
-      command_for(context_.settings, session.filters, row.device, row.id, message_of(row));
+      command_for(context_.settings, session.filters, row.device, row.id, make_message(row));
   row.session = session.number;
   row.queue_number = session.queue.reserve();
   return message;
@@ -229,24 +246,31 @@ void LaneCommands::add_step(LaneState& lane, CommandRow& row, CommandState state
   parts_.streams.append_event(lane, stream, event, unit);
 }
 
-bool LaneCommands::defer(LaneState& lane, const CommandRow& row) {
-  return senders_.defer(lane, row) || guards_.hold(lane, row);
+CommandVerdict LaneCommands::decide(LaneState& lane, const CommandRow& row,
+                                    CommandPurpose purpose) const {
+  const CommandRow* const now = latest(lane, row.device, row.id);
+  if (now == nullptr) return verdict::Wait{verdict::Wait::Reason::ended};
+  const CommandFacts facts{
+      context_.store_now, holds_.reason(lane, row), senders_.is_confirmed(lane, row),
+      LaneGuards::find(lane, row),
+      [&](const CommandGuard& guard) { return guards_.check(lane, row.device, guard); }};
+  return broker::decide(*now, facts, purpose);
 }
 
-bool LaneCommands::pass_guard(LaneState& lane, const CommandRow& row) {
-  if (holds_.has(lane, row) || senders_.defer(lane, row)) return false;
-  const std::optional<CommandGuard> guard = LaneGuards::find(lane, row);
-  if (!guard) return true;
-  if (guard->waits) return !guards_.hold(lane, row);
-  const Bytes reason = guards_.check(lane, row.device, *guard);
-  if (!reason.empty()) stop(lane, row, CommandState::rejected, "guard: " + reason, &*guard);
-  return reason.empty();
-}
-
-bool LaneCommands::may_repeat(LaneState& lane, const CommandRow& row) {
-  if (holds_.has(lane, row) || senders_.defer(lane, row)) return false;
-  const std::optional<CommandGuard> guard = LaneGuards::find(lane, row);
-  return !guard || guards_.check(lane, row.device, *guard).empty();
+// An expiry needs nothing here, because the command's timer is due and records it.
+CommandVerdict LaneCommands::pass_gate(LaneState& lane, const CommandRow& row,
+                                       CommandPurpose purpose) {
+  CommandVerdict decided = decide(lane, row, purpose);
+  const auto* const end = std::get_if<verdict::End>(&decided);
+  if (waits_for(decided, {verdict::Wait::Reason::sender})) {
+    senders_.defer(lane, row);
+  } else if (waits_for(decided, {verdict::Wait::Reason::waiting_guard})) {
+    guards_.hold(row);
+  } else if (end != nullptr && end->state == CommandState::rejected) {
+    const std::optional<CommandGuard> guard = LaneGuards::find(lane, row);
+    stop(lane, row, end->state, "guard: " + end->guard_failure, guard ? &*guard : nullptr);
+  }
+  return decided;
 }
 
 void LaneCommands::on_state(LaneState& lane, BytesView device) {
@@ -257,7 +281,7 @@ void LaneCommands::on_state(LaneState& lane, BytesView device) {
 }
 
 void LaneCommands::release(LaneState& lane, const CommandRow& row) {
-  if (is_ending(lane, row) || defer(lane, row)) return;
+  if (!is_ready(pass_gate(lane, row, CommandPurpose::preview))) return;
   queue(lane, row);
   offer_to_device(lane, row, CommandState::sent);
   context_.notify(&DeviceEvents::on_command_released, lane, row.device);
@@ -319,7 +343,8 @@ void LaneCommands::supersede(LaneState& lane, const CommandRow& by, UnitDraft& u
 void LaneCommands::queue(LaneState& lane, const CommandRow& row) {
   const CommandRow* const now = latest(lane, row.device, row.id);
   if (now == nullptr || state_of(*now) > CommandState::sent) return;
-  if (session_of(lane, *now) != nullptr || holds_.has(lane, row) || defer(lane, row)) return;
+  if (session_of(lane, *now) != nullptr || !is_ready(pass_gate(lane, row, CommandPurpose::preview)))
+    return;
   CommandRow changed = *now;
   MessageRef message = reserve_in_session(lane, changed);
   if (!message) return;
@@ -495,12 +520,13 @@ void LaneCommands::offer_to_device(LaneState& lane, const CommandRow& row, Comma
 
 // To a connected client whose session is clean: its front sends it where it is subscribed.
 void LaneCommands::offer(LaneState& lane, const CommandRow& row, ConnectionId connection) {
-  if (row.expires_at <= context_.store_now || lane.find_session(row.session) != nullptr) return;
-  if (context_.ask(&CommandDelivery::claims, row)) return;
-  // That its device has it, or that it has ended, may be on its way to the disk.
+  if (lane.find_session(row.session) != nullptr || context_.ask(&CommandDelivery::claims, row))
+    return;
+  // That its device has it may be on its way to the disk.
   const CommandRow* const now = latest(lane, row.device, row.id);
-  if (now == nullptr || state_of(*now) > CommandState::sent || !pass_guard(lane, row)) return;
-  context_.to_front(connection, hop::CommandDeliver{connection, row.id, Carried{message_of(row)}});
+  if (now == nullptr || state_of(*now) > CommandState::sent) return;
+  if (const auto send = send_of(pass_gate(lane, row, CommandPurpose::delivery)))
+    context_.to_front(connection, hop::CommandDeliver{connection, row.id, Carried{message_of(*send)}});
 }
 
 void LaneCommands::on(const hop::CommandOffer& wanted) {

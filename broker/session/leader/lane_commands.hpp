@@ -55,7 +55,10 @@ class LaneCommands {
   void on(const hop::UnreadableReply& reply);
   // Returns why the last reply could not be read, or an empty string. Only this leader knows it.
   BytesView reply_fault(const storage::CommandRow& row) const;
-  storage::MessageRef message_of(const storage::CommandRow& row);
+  // Returns the message that a device gets.
+  storage::MessageRef message_of(const verdict::Send& send);
+  // The same for the copy in a session's queue, whose signature may be of an earlier key.
+  storage::MessageRef message_of(const verdict::Send& send, const storage::MessageRef& queued);
   // The queue has sent it, or its device has it.
   void step(LaneState& lane, BytesView device, BytesView id, storage::CommandState state,
             bool urgent);
@@ -71,13 +74,12 @@ class LaneCommands {
   void restart(LaneState& lane);  // For those that the last run or leader has left.
   // Ends the holds that trust_clock() has skipped while the lane was closed.
   void reopen(LaneState& lane);
-  // Returns true if the command must wait outside every queue, for its guard or its sender's token.
-  bool defer(LaneState& lane, const storage::CommandRow& row);
-  // Call at the moment of delivery. Returns false if its guard fails. The command is then rejected,
-  // or held if the guard waits.
-  bool pass_guard(LaneState& lane, const storage::CommandRow& row);
-  // The same for a command that its device has. It may have run, so its state does not change.
-  bool may_repeat(LaneState& lane, const storage::CommandRow& row);
+  // Returns the gate's verdict on the command as it will be when its records are committed.
+  CommandVerdict decide(LaneState& lane, const storage::CommandRow& row,
+                        CommandPurpose purpose) const;
+  // Returns the same verdict, after applying it: a failed guard rejects the command, and a command
+  // that waits for its guard or its sender is released when those change.
+  CommandVerdict pass_gate(LaneState& lane, const storage::CommandRow& row, CommandPurpose purpose);
   // Ends an open command without the step `delivered`, in a unit of its own.
   void stop(LaneState& lane, const storage::CommandRow& row, storage::CommandState state,
             BytesView reason, const CommandGuard* failed_guard = nullptr);
@@ -93,7 +95,7 @@ class LaneCommands {
   // REQUIRES: no record of the command is uncommitted.
   void erase_result(LaneState& lane, const storage::CommandRow& row, UnitDraft& unit);
   // Returns the command with the changes that are not committed yet, or null.
-  const storage::CommandRow* latest(LaneState& lane, BytesView device, BytesView id);
+  const storage::CommandRow* latest(const LaneState& lane, BytesView device, BytesView id) const;
   // Returns false if the command cannot take this state. With `counts_repeats`, the open state that
   // it already has is a further step, even if the result is the same.
   bool append_step(LaneState& lane, BytesView device, BytesView id, storage::CommandState state,
@@ -104,6 +106,8 @@ class LaneCommands {
                         storage::CommandState state, BytesView result, UnitDraft& unit);
 
  private:
+  Bytes body_of(const storage::CommandRow& row) const;
+  storage::MessageRef make_message(const storage::CommandRow& row);
   // What follows from a command as it is now.
   void follow(LaneState& lane, const storage::CommandRow& row);
   // Applies the wall clock and the holds to a command that this leader has found in the ledger.

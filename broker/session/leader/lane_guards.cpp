@@ -61,11 +61,8 @@ Bytes LaneGuards::check(LaneState& lane, BytesView device, const CommandGuard& g
   return {};
 }
 
-bool LaneGuards::hold(LaneState& lane, const CommandRow& command) {
-  const auto guard = has_waiting_guard(lane, command) ? find(lane, command) : std::nullopt;
-  if (!guard || check(lane, command.device, *guard).empty()) return false;
-  held_[lane.lane()][command.device].emplace(command.created_at, command.id);
-  return true;
+void LaneGuards::hold(const CommandRow& command) {
+  held_.of(command.device)[command.device].emplace(command.created_at, command.id);
 }
 
 std::vector<Bytes> LaneGuards::take_held(BytesView device) {

@@ -25,8 +25,8 @@ class LaneGuards {
 
   // Returns why the guard does not hold now, or an empty string.
   Bytes check(LaneState& lane, BytesView device, const CommandGuard& guard) const;
-  // Returns true if the command has a waiting guard that does not hold. The command is then held.
-  bool hold(LaneState& lane, const CommandRow& command);
+  // Call when the command's waiting guard has failed.
+  void hold(const CommandRow& command);
   // Returns the ids of the device's held commands, oldest first, and holds them no longer.
   std::vector<Bytes> take_held(BytesView device);
   // Returns the same ids, and goes on holding them.

@@ -168,16 +168,23 @@ bool LaneQueues::send_waiting(LaneState& lane, Session& session, std::uint64_t n
     if (is_command) session.commands.erase(command);
     return true;
   }
+  MessageRef message = entry.message;
   if (is_command) {
+    using Reason = verdict::Wait::Reason;
     const CommandRow* const row = lane.ledger().find(session.client_id, command->second);
-    if (row == nullptr || has_ended(state_of(*row)) || parts_.commands.defer(lane, *row)) {
+    const bool is_open = row != nullptr && !has_ended(state_of(*row));
+    const CommandVerdict decided =
+        is_open ? parts_.commands.pass_gate(lane, *row, CommandPurpose::delivery)
+                : verdict::Wait{Reason::ended};
+    if (!is_open || waits_for(decided, {Reason::overdue, Reason::sender, Reason::waiting_guard})) {
       session.queue.drop(number);
       session.commands.erase(command);
       return true;
     }
-    // That it has ended is on its way to the disk: only if that fails it is sent.
-    if (parts_.commands.is_ending(lane, *row) || !parts_.commands.pass_guard(lane, *row))
-      return false;
+    // Its end or its hold is about to be committed. It is sent only if that fails.
+    const auto send = send_of(decided);
+    if (!send) return false;
+    message = parts_.commands.message_of(*send, message);
     parts_.commands.step(lane, session.client_id, command->second, CommandState::sent, false);
   }
   const std::uint16_t packet_id = context_.settings.cluster.is_replicated
@@ -186,7 +193,7 @@ bool LaneQueues::send_waiting(LaneState& lane, Session& session, std::uint64_t n
   context_.to_front(
       session.connection,
       hop::QueueDeliver{session.connection, session.epoch, packet_id, entry.options,
-                        session.queue.sent_before(number), Carried{entry.message},
+                        session.queue.sent_before(number), Carried{std::move(message)},
                         session.queue.subscription_ids(entry), number, context_.settings.place()});
   session.queue.on_sent(number);
   return true;

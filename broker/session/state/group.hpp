@@ -32,7 +32,6 @@
 #include "broker/session/hop/hops_of_groups.hpp"
 #include "broker/session/state/after_cursor.hpp"
 #include "broker/session/state/session_queue.hpp"
-#include "storage/base/limits.hpp"
 
 namespace naru::broker {
 

@@ -57,7 +57,7 @@ Result<QueuePlaces> cancel_unguarded(const storage::KvStore& store, Gaps gaps, W
   return places;
 }
 
-// A queue does not mark its commands. See LaneCommands::message_of() and as_aws_command().
+// A queue does not mark its commands. See LaneCommands::make_message() and as_aws_command().
 bool is_command_message(const storage::MessageView& message) {
   return message.sender.empty() &&
          (message.topic.starts_with("$aws/commands/") ||
