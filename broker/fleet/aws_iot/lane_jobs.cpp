@@ -119,8 +119,9 @@ bool LaneJobs::hand_out(LaneState& lane, const CommandRow& row) {
 std::optional<verdict::Send> LaneJobs::allow_document(LaneState& lane, const CommandRow& row) {
   if (!has_ended(state_of(row)) && is_job_overdue(row, context_)) return std::nullopt;
   const bool is_queued = state_of(row) == CommandState::queued;  // Only other programs get it.
-  const CommandPurpose purpose = is_queued || awaits_first_report(row) ? CommandPurpose::started_job
-                                                                       : CommandPurpose::reported_job;
+  const CommandPurpose purpose = is_queued || awaits_first_report(row)
+                                     ? CommandPurpose::started_job
+                                     : CommandPurpose::reported_job;
   return send_of(commands_.pass_gate(lane, row, purpose));
 }
 

@@ -32,7 +32,8 @@ DownlinkFields downlink_fields(const storage::CommandRow& command) {
   std::array<JsonSpan, paths.size()> found;
   if (!scan_json(command.payload, paths, found)) return {};
   const bool has_port = found[0].kind == JsonSpan::Kind::number;
-  return {has_port ? parse_whole_number(found[0].raw).value_or(0) : 0, found[1], found[2], found[3]};
+  return {has_port ? parse_whole_number(found[0].raw).value_or(0) : 0, found[1], found[2],
+          found[3]};
 }
 
 }  // namespace
