@@ -64,7 +64,7 @@ awaitable<void> warn_of_unknown_device(const Call* call, Bytes* warning) {
 // A repeat cannot succeed on a full disk. Even a deletion fails there once other files have used
 // the blocks that ext4 reserves for root, because the store's spare file then frees nothing.
 HttpResponse explain_full_disk(const Control& control, HttpResponse response) {
-  if (response.status != 503 || response.body != not_committed().body) return response;
+  if (!response.is_uncommitted) return response;
   const NodeFacts facts = control.facts();
   if (facts.room.sessions) return response;
   return refuse(503,

@@ -85,6 +85,7 @@ struct HttpResponse {
   Bytes warning = {};  // The value of the Warning header; empty: no header.
   Bytes etag = {};     // If set, a client may cache the response and validate it with this tag.
   Bytes fields = {};   // Further header lines, each with its CRLF.
+  bool is_uncommitted = false;  // Set by not_committed(). It is not sent to another node.
 };
 
 using Handler = std::function<awaitable<HttpResponse>(HttpRequest)>;

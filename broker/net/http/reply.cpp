@@ -41,9 +41,11 @@ HttpResponse refuse(unsigned status, BytesView text) {
 HttpResponse refuse(const Error& error) { return refuse(status_of(error.code), error.text); }
 
 HttpResponse not_committed() {
-  return refuse(503,
-                "the store rejected the write, or a change of leader left its outcome unknown; "
-                "try again");
+  HttpResponse response = refuse(
+      503,
+      "the store rejected the write, or a change of leader left its outcome unknown; try again");
+  response.is_uncommitted = true;
+  return response;
 }
 
 Result<std::uint64_t> number_parameter(const Query& query, BytesView name, NumberRange range) {
