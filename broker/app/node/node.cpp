@@ -135,10 +135,9 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
   }
   // Storing the states of a few devices costs an SD card less than packing their changes.
   if (config.profile == Profile::pi) settings.state_log_bytes = 2'048;
-  if (config.profile == Profile::pi && !membership_.cluster) {
-    settings.idle_sweep = Millis{1'200};  // The housekeeper wakes every shard sooner anyway.
-    settings.may_defer_writes = true;
-  }
+  // The housekeeper wakes every shard sooner anyway.
+  if (config.profile == Profile::pi && !membership_.cluster) settings.idle_sweep = Millis{1'200};
+  settings.may_defer_writes = can_defer_writes(config_, store_);
   settings.max_keep_alive_s = config.max_keepalive;
   settings.limits = client_limits(config);
   settings.limits.node_memory = resources_.memory().limit();

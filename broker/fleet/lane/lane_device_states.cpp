@@ -94,7 +94,8 @@ void LaneDeviceStates::write(Draft& draft, UnitDraft& unit) {
   write_watch(draft, unit);
   const Bytes delta = draft.state.delta_json();
   // A device ignores a version that it has seen, so a crash must not take back an announced one.
-  if (delta != draft.old_delta || is_watched(draft.device)) unit.make_urgent();
+  if (context_.settings.may_defer_writes && (delta != draft.old_delta || is_watched(draft.device)))
+    unit.make_urgent();
   if (delta != draft.old_delta && clients_.find_device(draft.device) != nullptr) {
     if (auto message = delta_message(draft.device, draft.state, delta))
       replies_.add(draft.device, std::move(*message));
