@@ -13,7 +13,7 @@
 #include "broker/bridge/topic_rule.hpp"
 #include "broker/config/access_options.hpp"
 #include "broker/config/config.hpp"
-#include "broker/fleet/device/device_pattern.hpp"
+#include "broker/mqtt/device_pattern.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/parse_number.hpp"

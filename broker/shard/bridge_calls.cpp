@@ -1,8 +1,8 @@
 // broker/shard/bridge_calls.cpp
 #include "broker/shard/bridge_calls.hpp"
 
-#include "broker/fleet/device/device_pattern.hpp"
 #include "broker/mqtt/age_claim.hpp"
+#include "broker/mqtt/device_pattern.hpp"
 #include "broker/session/context/command_topic.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/session/leader/lane_parts.hpp"

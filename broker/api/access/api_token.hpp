@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "broker/auth/role.hpp"
-#include "broker/fleet/device/device_pattern.hpp"
+#include "broker/mqtt/device_pattern.hpp"
 #include "broker/net/http/http_message.hpp"
 #include "broker/net/http/json_text.hpp"
 #include "storage/base/clock.hpp"

@@ -5,7 +5,7 @@
 
 #include "broker/api/alerts/alert_routes.hpp"
 #include "broker/api/call/list_page.hpp"
-#include "broker/fleet/device/device_pattern.hpp"
+#include "broker/mqtt/device_pattern.hpp"
 #include "broker/text/take_until.hpp"
 
 namespace naru::broker {

@@ -6,10 +6,10 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/fleet_calls.hpp"
-#include "broker/fleet/device/device_pattern.hpp"
 #include "broker/fleet/device/device_state.hpp"
 #include "broker/fleet/device/path_text.hpp"
 #include "broker/fleet/device/state_expression.hpp"
+#include "broker/mqtt/device_pattern.hpp"
 #include "broker/rules/functions.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/csv_table.hpp"

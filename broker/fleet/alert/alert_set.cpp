@@ -5,8 +5,8 @@
 #include <boost/algorithm/string/predicate.hpp>
 #include <boost/crc.hpp>
 
-#include "broker/fleet/device/device_pattern.hpp"
 #include "broker/fleet/device/state_expression.hpp"
+#include "broker/mqtt/device_pattern.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/archive.hpp"
 #include "storage/base/behaviour_table.hpp"

@@ -1,7 +1,10 @@
-// broker/fleet/device/device_pattern.hpp
+// broker/mqtt/device_pattern.hpp
 //
 // The patterns by which tokens, campaigns and alerts select devices. Pure functions. Any thread.
 #pragma once
+
+#include <algorithm>
+#include <vector>
 
 #include "broker/mqtt/topics.hpp"
 
@@ -28,6 +31,11 @@ inline bool matches_device(BytesView pattern, BytesView device) {
     pattern.remove_prefix(star + 1);
   }
   return device.ends_with(pattern);
+}
+
+inline bool matches_any_device(const std::vector<Bytes>& patterns, BytesView device) {
+  return std::ranges::any_of(patterns,
+                             [device](const Bytes& each) { return matches_device(each, device); });
 }
 
 }  // namespace naru::broker
