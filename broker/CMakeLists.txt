@@ -70,6 +70,7 @@ naru_library(fleet/alert)
 naru_library(fleet/lane)
 naru_library(fleet/aws_iot)
 naru_library(fleet/lorawan WITH broker_fleet_aws_iot)
+naru_library(fleet/mapping WITH broker_fleet_aws_iot)
 naru_library(fleet/erasure)
 
 naru_library(replication)

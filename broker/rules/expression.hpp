@@ -46,6 +46,9 @@ class FieldList {
   // Each takes the first argument of a call, or null if that is computed.
   void ask_zone(const Bytes* reference);
   void ask_tag(const Bytes* key);
+  // Set if an expression reads a message's topic, publisher, properties or bytes.
+  bool reads_message() const { return reads_message_; }
+  void ask_message() { reads_message_ = true; }
   bool reads_position() const { return reads_position_; }
   bool reads_tags() const { return reads_tags_; }
   const std::vector<Bytes>& zones() const { return zones_; }  // Each once; none that is computed.
@@ -58,7 +61,7 @@ class FieldList {
   Bytes version_3_syntax_;
   std::vector<Bytes> zones_, tags_;
   bool allows_device_functions_ = false;
-  bool reads_position_ = false, reads_tags_ = false;
+  bool reads_position_ = false, reads_tags_ = false, reads_message_ = false;
 };
 
 class Expression {

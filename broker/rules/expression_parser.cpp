@@ -299,11 +299,15 @@ Expression::Node ExpressionParser::word() {
   const std::size_t begin = token_.at;
   const std::size_t behind = text_.find_first_not_of(" \t", at_);
   if (behind != BytesView::npos && text_[behind] == '(') return steps(call(begin));
-  if (take("topic")) return topic(begin);
+  if (take("topic")) {
+    fields_.ask_message();
+    return topic(begin);
+  }
   for (const Word& each : words) {
     if (!take(each.text)) continue;
     Node made = node(each.op, begin, {});
     made.value = each.value;
+    if (each.op != Op::constant) fields_.ask_message();
     if (each.op == Op::username) fields_.ask_username();
     return made;
   }
@@ -343,6 +347,7 @@ Expression::Node ExpressionParser::call(std::size_t begin) {
   if (called == "property" && is_text) fields_.ask_property(last->text);
   Node made = node(op, begin, std::move(arguments));
   made.function = function;
+  if (function != nullptr && function->reads_message) fields_.ask_message();
   if (function != nullptr && function->feature == feature::rule_options)
     fields_.note_version_3_syntax(Bytes{called} + "()");
   if (needs_device && !fault_) {

@@ -220,10 +220,10 @@ Value device_tag(Scope& scope, Arguments a) {
 // clang-format off
 constexpr FunctionRow rows[] = {
   {"received_at", "received_at()", "when the broker received the message, in Unix milliseconds", "",
-   [](Scope& s, Arguments) { return Value::of(static_cast<std::int64_t>(s.message.stamp.received_at)); }},
-  {"property", "property(NAME)", "an MQTT 5 property: a user property, content_type, response_topic, correlation_data (in base64), payload_format_indicator (0 or 1), or message_expiry_interval (remaining seconds)", "t", property},
-  {"payload_base64", "payload_base64()", "the bytes of the payload in base64", "", encoded_payload<encode_base64>},
-  {"payload_hex", "payload_hex()", "the bytes of the payload in hexadecimal", "", encoded_payload<encode_hex>},
+   [](Scope& s, Arguments) { return Value::of(static_cast<std::int64_t>(s.message.stamp.received_at)); }, {}, false, true},
+  {"property", "property(NAME)", "an MQTT 5 property: a user property, content_type, response_topic, correlation_data (in base64), payload_format_indicator (0 or 1), or message_expiry_interval (remaining seconds)", "t", property, {}, false, true},
+  {"payload_base64", "payload_base64()", "the bytes of the payload in base64", "", encoded_payload<encode_base64>, {}, false, true},
+  {"payload_hex", "payload_hex()", "the bytes of the payload in hexadecimal", "", encoded_payload<encode_hex>, {}, false, true},
   {"lookup", "lookup(COLUMN)", "that column of the message's row in the rule's lookup table", "t", lookup},
   {"parse_time", "parse_time(TEXT)", "a date and time converted to Unix milliseconds; without a zone, in the rule's time_zone or UTC", "t", parse_time},
   {"iso_time", "iso_time(TIME[, ZONE])", "a Unix or ISO 8601 time as ISO 8601; ZONE is a name such as 'Asia/Seoul' or an offset such as '+09:00', and by default UTC", "a[t]", iso_time},
@@ -250,7 +250,7 @@ constexpr FunctionRow rows[] = {
   {"length", "length(VALUE)", "the number of characters in a string or elements in an array", "a", length},
   {"number", "number(VALUE)", "a string converted to a number; null if it is not a number", "a", as_number},
   {"split", "split(TEXT, SEPARATOR)", "the parts of TEXT, as an array", "tt", split_text, feature::rule_options},
-  {"topic_from", "topic_from(LEVEL[, SEPARATOR])", "the topic from that level on, with SEPARATOR in place of each /", "n[t]", topic_from, feature::rule_options},
+  {"topic_from", "topic_from(LEVEL[, SEPARATOR])", "the topic from that level on, with SEPARATOR in place of each /", "n[t]", topic_from, feature::rule_options, false, true},
   {"unwrap", "unwrap(VALUE)", "an object's only non-null value, as in a Protobuf oneof; any other value unchanged", "a", unwrap_member, feature::rule_options},
   {"base64_hex", "base64_hex(TEXT)", "bytes in base64 converted to hexadecimal", "t", base64_to_hex, feature::rule_options},
   {"uint_be", "uint_be(HEX, OFFSET, SIZE)", "the unsigned big-endian integer in SIZE bytes from byte OFFSET", "tnn", [](Scope& s, Arguments a) { return read_integer(s, a, {.is_signed = false, .is_big_endian = true}); }, feature::rule_options},

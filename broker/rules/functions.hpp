@@ -24,6 +24,7 @@ struct FunctionRow {
   Value (*call)(Scope& scope, std::span<const Value> arguments);
   std::optional<Feature> feature{};  // Set if nodes of earlier releases lack the function.
   bool needs_device = false;  // Set if only an expression about a device's state can call it.
+  bool reads_message = false;
 
   std::size_t least() const;
   std::size_t most() const;

@@ -38,10 +38,10 @@ class KeyTemplate {
   // With the payload's fields read already. REQUIRES: they begin with those of fields().
   Made make(Scope& scope) const;
   const FieldList& fields() const { return fields_; }
+  using Part = std::variant<Bytes, Expression>;
+  const std::vector<Part>& parts() const { return parts_; }
 
  private:
-  using Part = std::variant<Bytes, Expression>;
-
   std::vector<Part> parts_;
   bool is_client_ = false;  // The topic stands in for it where no client sent the message.
   FieldList fields_;
