@@ -90,7 +90,7 @@ struct ClientIdRule {
 };
 
 // What goes out long after its connection, by nobody in particular.
-enum class Late : std::uint8_t { will, delayed };
+enum class Late : std::uint8_t { will, delayed, response };
 
 class Gate {
  public:

@@ -12,6 +12,8 @@
 #include "broker/fleet/device/presence_row.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/fleet/lorawan/lorawan_row.hpp"
+#include "broker/fleet/mapping/mapped_row.hpp"
+#include "broker/session/command/command_sender.hpp"
 #include "broker/session/leader/command_holds.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -40,6 +42,8 @@ bool decode_device_row(DeviceRowKind kind, BytesView value, const Visitor& visit
     case DeviceRowKind::trips: return as("trips", TripRow{});
     case DeviceRowKind::tags: return as("tags", DeviceTags{});
     case DeviceRowKind::sender: return as("sender", CommandSender{});
+    case DeviceRowKind::mqtt_sender: return as("mqtt_sender", MqttSender{});
+    case DeviceRowKind::mapped: return as("mapped", MappedRow{});
     case DeviceRowKind::measurement_times: return as("measurement_times", MeasurementRow{});
     case DeviceRowKind::timed_guard: return as("timed_guard", TimedGuard{});
     case DeviceRowKind::fix_doubt: return as("fix_doubt", FixDoubtRow{});

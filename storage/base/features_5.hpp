@@ -13,5 +13,9 @@ namespace naru::feature {
 inline constexpr Feature implies_behaviour_0_5{5, "behaviour 0.5 without a record"};
 // Lanes leave a node only while a write is stalled, and return at once.
 inline constexpr Feature disk_times{5, "reporting the speed of a disk to peers"};
+// A row of a command has its MQTT sender, and a forwarded request carries it.
+inline constexpr Feature published_commands{5, "sending a command by publishing"};
+// Definitions of mappings, and the hops of hops_of_mappings.hpp.
+inline constexpr Feature mapped_commands{5, "a mapping"};
 
 }  // namespace naru::feature

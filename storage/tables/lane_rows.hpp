@@ -49,6 +49,9 @@ enum class DeviceRowKind : char {
   gaps = 'b',
   late_samples = 'q',  // The name after the id is a number.
   tag_history = 'v',
+  // These need format version 5.
+  mqtt_sender = 'k',
+  mapped = 'j',
 };
 
 // Returns true for the kinds of row that telemetry changes.

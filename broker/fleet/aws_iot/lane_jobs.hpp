@@ -33,8 +33,7 @@ class LaneJobs {
   void on(const hop::StreamAppend& append, const AwsRequest& request);
   // Call after a command's record was applied. Publishes notify and notify-next.
   void on_committed(LaneState& lane, const CommandRow& row);
-  // Adds the event of a job that has just ended. REQUIRES: no record of the unit has a message
-  // for the journal.
+  // Adds the event of a job that has just ended.
   void add_event(LaneState& lane, const CommandRow& row, UnitDraft& unit);
   // Publishes both again if a job is pending or was withdrawn, but announces no job in progress.
   void repeat_notices(LaneState& lane, BytesView device);

@@ -1,8 +1,10 @@
 // broker/session/command/command_event.cpp
 #include "broker/session/command/command_event.hpp"
 
+#include "broker/mqtt/properties.hpp"
 #include "broker/session/command/ledger.hpp"
 #include "broker/text/json/json_object_writer.hpp"
+#include "storage/base/byte_writer.hpp"
 
 namespace naru::broker {
 
@@ -24,6 +26,28 @@ Bytes command_event(const CommandRow& row, const CommandSender& sender) {
   if (const BytesView chosen = chosen_id(sender, row.id); !chosen.empty())
     event.text("chosen_id", chosen);
   return event.finish();
+}
+
+Bytes sender_event(const CommandRow& row, const CommandSender& sender) {
+  JsonObjectWriter event;
+  event.text("device", row.device);
+  event.text("id", chosen_id(sender, row.id));
+  event.text("name", row.name);
+  event.text("state", name(state_of(row)));
+  event.number("at", row.steps.back().at);
+  event.number("version", row.steps.size());
+  event.raw("result", is_guard_rejection(row) ? hidden_guard_result : BytesView{row.result});
+  return event.finish();
+}
+
+Bytes response_properties(const MqttSender& sender) {
+  Bytes properties;
+  if (!sender.correlation_data.empty()) {
+    ByteWriter writer{properties};
+    writer.u8(mqtt::property::correlation_data);
+    writer.block16(sender.correlation_data);
+  }
+  return properties;
 }
 
 }  // namespace naru::broker

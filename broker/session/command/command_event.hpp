@@ -13,5 +13,9 @@ namespace naru::broker {
 // Returns the JSON event for the row's last step. Only the first one has the command's payload
 // and the sender's name.
 Bytes command_event(const storage::CommandRow& row, const CommandSender& sender);
+// Returns the same step for the MQTT client that has sent the command, with the id that it chose.
+Bytes sender_event(const storage::CommandRow& row, const CommandSender& sender);
+// Returns the properties of a message on the client's Response Topic.
+Bytes response_properties(const MqttSender& sender);
 
 }  // namespace naru::broker

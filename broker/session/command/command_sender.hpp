@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <set>
 
 #include "storage/base/bytes.hpp"
@@ -15,14 +16,31 @@
 
 namespace naru::broker {
 
+// The client that has sent a command by publishing. Its fields are a stored format, which needs
+// feature::published_commands.
+struct MqttSender {
+  Bytes user;  // As a CommandGrant names it.
+  Bytes client_id;
+  Bytes identity;             // The user name that ACLs go by.
+  Bytes response_topic{};     // Empty if it has none.
+  Bytes correlation_data{};   // Likewise.
+  bool has_password = false;  // Set if the broker had a password of the user, who can be deleted.
+
+  template <class Archive>
+  void fields(Archive& a) {
+    a(user, client_id, identity, response_topic, correlation_data, has_password);
+  }
+};
+
 // Its fields are a stored format, which needs feature::command_senders.
 struct CommandSender {
   Bytes name{};      // As in the audit stream, such as "token:backend". Empty if it is not known.
-  Bytes token_id{};  // Distinguishes API tokens of the same name. Empty for other callers.
-  bool is_limited = false;  // Set for a token that is limited to command names.
+  Bytes token_id{};  // Distinguishes API tokens of one name. An MQTT sender has one too.
+  bool is_limited = false;  // Set for a token that is limited to command names, and with `mqtt`.
   // The next two are 0 unless `is_limited` is set.
   std::uint64_t records_version = 0;  // A version of the record set that has the token.
   WallMillis ends_at = 0;             // No command outlives this time. 0 if there is no such time.
+  std::optional<MqttSender> mqtt{};   // It has a row of its own.
 
   template <class Archive>
   void fields(Archive& a) {

@@ -16,7 +16,10 @@
 namespace naru::broker {
 
 class AlertSet;
+class MappingSet;
 class ZoneSet;
+struct CommandGrants;
+struct ResultTopic;
 
 // Where the events of alerts and trips go.
 struct AlertStreams {
@@ -40,6 +43,10 @@ struct FleetSettings {
   std::shared_ptr<const AlertSet> alerts{};  // Null if no alert and no trip is defined.
   std::shared_ptr<const ZoneSet> zones{};    // Null if no zone is defined.
   AlertStreams streams{};
+  std::shared_ptr<const CommandGrants> command_grants{};  // Null without a grant.
+  // Both are null without a mapping. The second has what a front needs of the first.
+  std::shared_ptr<const MappingSet> mappings{};
+  std::shared_ptr<const std::vector<ResultTopic>> result_topics{};
   // Cleared while a starting node may lack definitions that were made through the API. An unknown
   // alert then does not count as deleted.
   bool are_definitions_confirmed = true;

@@ -7,6 +7,7 @@
 #include "broker/session/topics/aws_topics.hpp"
 #include "broker/session/topics/chirpstack_topics.hpp"
 #include "broker/session/topics/device_topics.hpp"
+#include "broker/session/topics/sender_topics.hpp"
 #include "broker/text/take_prefix.hpp"
 
 namespace naru::broker {
@@ -40,6 +41,8 @@ TopicClass classify_dollar_topic(const ShardSettings& settings, BytesView topic,
                                  bool is_own_bridge) {
   const FleetSettings& fleet = settings.fleet;
   if (mqtt::parse_gateway_request(topic)) return {TopicKind::gateway_request, true};
+  if (fleet.command_grants && topic.starts_with(sender_topics))
+    return {TopicKind::command_request, true};
   if (is_provisioning_topic(fleet, topic)) return {TopicKind::provisioning, is_aws_topic(topic)};
   if (topic.starts_with("$SYS/"))
     return is_bridge_state(topic, sender, is_own_bridge) ? TopicClass{} : forbidden_topic;

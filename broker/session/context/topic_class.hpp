@@ -16,6 +16,7 @@ enum class TopicKind : std::uint8_t {
   forbidden,  // Only the broker, or another client, publishes on it.
   provisioning,
   gateway_request,
+  command_request,  // Or any other topic under $commands/, if there is a grant.
   // The kinds from here on are stored even without a subscriber.
   command_reply,
   device_request,  // The device's lane serves it. Subscribers and rules get it too.
@@ -41,6 +42,11 @@ inline constexpr BytesView brokers_own =
 // `sender` is a client id. A bridge of this node may report the state of any bridge.
 TopicClass classify_topic(const ShardSettings& settings, BytesView topic, BytesView sender,
                           bool is_own_bridge = false);
+
+// Returns true if the topic means nothing to the broker, whoever publishes on it.
+inline bool is_plain_topic(const ShardSettings& settings, BytesView topic) {
+  return !topic.starts_with('$') && classify_topic(settings, topic, {}).kind == TopicKind::ordinary;
+}
 
 // Returns true if the topic or filter is reserved for provisioning.
 inline bool is_provisioning_topic(const FleetSettings& settings, BytesView topic) {

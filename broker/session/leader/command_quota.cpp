@@ -60,8 +60,8 @@ Bytes check_token_quota(const LaneContext& context, CommandSenders::Usage token,
           : std::clamp<std::uint64_t>(settings.max_queued_messages / token_share, 1,
                                       token_commands_max);
   if (token.open >= open_max) {
-    return "this token can have " + std::to_string(open_max) +
-           " open commands for one device; cancel some, or wait until they end";
+    return "this token or MQTT user can have " + std::to_string(open_max) +
+           " open commands for one device; wait until they end, or cancel some";
   }
   const bool is_small = payload <= small_payload_bytes;
   if (settings.max_queued_bytes != 0 && (token.open != 0 || !is_small) &&

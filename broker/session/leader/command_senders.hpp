@@ -1,7 +1,7 @@
 // broker/session/leader/command_senders.hpp
 //
 // CommandSenders stores the sender of each command, and applies two rules to the tokens that are
-// limited to command names:
+// limited to command names. An MQTT sender counts as such a token, with its grants as its validity:
 //
 //   - A command reaches its device only while this node knows that the token is valid. It is
 //     deferred while the node does not know, and ends when the token has ended. Every leader
@@ -22,6 +22,8 @@
 
 namespace naru::broker {
 
+class Publisher;
+
 class CommandSenders {
  public:
   enum class Right : std::uint8_t {
@@ -40,7 +42,8 @@ class CommandSenders {
     std::size_t open = 0, open_bytes = 0, bytes = 0;
   };
 
-  CommandSenders(LaneContext& context, DeviceRows& rows) : context_(context), rows_(rows) {}
+  CommandSenders(LaneContext& context, DeviceRows& rows, const Publisher& publisher)
+      : context_(context), rows_(rows), publisher_(publisher) {}
 
   // Reads what is committed. The name is empty if the command has no stored sender.
   static CommandSender find(const LaneState& lane, const CommandRow& command);
@@ -48,6 +51,8 @@ class CommandSenders {
   CommandSender latest(const LaneState& lane, const CommandRow& command) const;
   void put(LaneState& lane, const CommandRow& command, const CommandSender& sender,
            UnitDraft& unit);
+  void put_mqtt(LaneState& lane, const CommandRow& command, const MqttSender& sender,
+                UnitDraft& unit);
   void erase(LaneState& lane, const CommandRow& command, UnitDraft& unit);
 
   // Keeps the accounts current. Call note() for each committed or inherited command, and forget()
@@ -58,7 +63,8 @@ class CommandSenders {
   Usage usage_of(BytesView device, BytesView token_id) const;
 
   void use_tokens(LimitedTokens tokens);
-  Right right_of(const CommandSender& sender) const;
+  Right right_of(const CommandSender& sender) const;  // REQUIRES: it is not an MQTT sender.
+  Right right_of(const CommandSender& sender, const CommandRow& command) const;
   // Returns false if the command must not be delivered now.
   bool is_confirmed(const LaneState& lane, const CommandRow& command) const;
   // Call when that has kept an open command from its device. decide() returns it later.
@@ -81,13 +87,15 @@ class CommandSenders {
 
   Account& charge(const CommandRow& command, const CommandSender& sender);
   // Arranges for decide() to check the accounts when this sender's right can have changed.
-  void watch(const CommandSender& sender);
+  void watch(const CommandSender& sender, Right right);
   void decide_account(LaneState& lane, BytesView device, Account& account,
                       std::vector<Decision>& decisions);
 
   LaneContext& context_;
   DeviceRows& rows_;
+  const Publisher& publisher_;  // It knows the users.
   LimitedTokens tokens_;
+  std::shared_ptr<const CommandGrants> decided_grants_;  // Those of the last decide().
   LaneLocal<Accounts> accounts_{context_.leading};
   WallMillis decide_at_ = never;
   bool awaits_tokens_ = false;  // Set when a right was unknown; cleared by use_tokens().

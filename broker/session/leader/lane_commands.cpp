@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/session/command/command_event.hpp"
+#include "broker/session/command/command_grant.hpp"
 #include "broker/session/command/late_result.hpp"
 #include "broker/session/context/command_route.hpp"
 #include "broker/session/leader/command_quota.hpp"
@@ -48,6 +49,20 @@ bool was_stopped_by_guard(const CommandRow& row) {
            is_guard_rejection(row)));
 }
 
+// `command` is a NewCommand or a CommandRow.
+const CommandGrant* find_grant(const FleetSettings& fleet, const CommandSender& sender,
+                               const auto& command) {
+  if (!sender.mqtt || !fleet.command_grants) return nullptr;
+  return fleet.command_grants->find(sender.mqtt->user, command.device, command.name, command.group);
+}
+
+// A grant without command names counts as a token without them.
+bool is_limited_to_names(const FleetSettings& fleet, const CommandSender& sender,
+                         const auto& command) {
+  const CommandGrant* const grant = find_grant(fleet, sender, command);
+  return sender.is_limited && (grant == nullptr || !grant->commands.empty());
+}
+
 }  // namespace
 
 LaneCommands::LaneCommands(LaneContext& context, LaneParts& parts, Publisher& publisher)
@@ -57,7 +72,8 @@ LaneCommands::LaneCommands(LaneContext& context, LaneParts& parts, Publisher& pu
       guards_(context, parts.rows),
       holds_(context, parts.rows),
       results_(context, parts.rows),
-      senders_(context, parts.rows) {}
+      senders_(context, parts.rows, publisher),
+      reports_(context, parts.outboxes, publisher) {}
 
 Bytes LaneCommands::body_of(const CommandRow& row) const {
   nlohmann::ordered_json body;
@@ -167,14 +183,17 @@ Bytes LaneCommands::check_room(const NewCommand& command) {
   const LaneId id = cluster::lane_of(command.device);
   if (!context_.decides(id) || latest(context_.led(id), command.device, command.id) != nullptr)
     return {};
-  if (command.sender.is_limited) {
-    return check_token_quota(context_, senders_.usage_of(command.device, command.sender.token_id),
-                             command.payload.size());
-  }
+  const CommandSenders::Usage own = command.sender.is_limited
+                                        ? senders_.usage_of(command.device, command.sender.token_id)
+                                        : CommandSenders::Usage{};
+  if (is_limited_to_names(context_.settings.fleet, command.sender, command))
+    return check_token_quota(context_, own, command.payload.size());
   const LaneState& lane = context_.led(id);
   const auto is_counted = [&](const Bytes& held) {
     const CommandRow* const row = lane.ledger().find(command.device, held);
-    return row != nullptr && !CommandSenders::find(lane, *row).is_limited;
+    if (row == nullptr) return false;
+    const CommandSender sender = CommandSenders::find(lane, *row);
+    return !sender.is_limited || sender.token_id == command.sender.token_id;
   };
   if (command.guard && command.guard->waits &&
       std::cmp_greater_equal(std::ranges::count_if(guards_.held_ids(command.device), is_counted),
@@ -183,8 +202,8 @@ Bytes LaneCommands::check_room(const NewCommand& command) {
   }
   Ledger::Usage usage = usage_of(lane, command.device);
   const CommandSenders::Usage limited = senders_.usage_of(command.device, {});
-  usage.open -= std::min(usage.open, limited.open);
-  usage.bytes -= std::min(usage.bytes, limited.bytes);
+  usage.open -= std::min(usage.open, limited.open - own.open);
+  usage.bytes -= std::min(usage.bytes, limited.bytes - own.bytes);
   return check_command_quota(context_, usage, command.payload.size());
 }
 
@@ -233,13 +252,38 @@ bool LaneCommands::submit(const NewCommand& command, std::uint64_t request) {
   return true;
 }
 
+bool LaneCommands::is_granted(const NewCommand& command) const {
+  return !command.sender.mqtt ||
+         find_grant(context_.settings.fleet, command.sender, command) != nullptr;
+}
+
+bool LaneCommands::has_name_limit(const LaneState& lane, const CommandRow& row) const {
+  return is_limited_to_names(context_.settings.fleet, senders_.latest(lane, row), row);
+}
+
+bool LaneCommands::report_again(const NewCommand& command, std::uint64_t request) {
+  LaneState& lane = context_.led(cluster::lane_of(command.device));
+  const CommandRow* const row = latest(lane, command.device, command.id);
+  if (row == nullptr || !command.sender.mqtt || !context_.decides(lane.lane())) return false;
+  const CommandSender stored = senders_.latest(lane, *row);
+  if (!stored.mqtt || stored.mqtt->user != command.sender.mqtt->user) return false;
+  UnitDraft unit{context_.units};
+  const bool keeps_topic = command.sender.mqtt->response_topic.empty();
+  senders_.put_mqtt(lane, *row, keeps_topic ? *stored.mqtt : *command.sender.mqtt, unit);
+  reports_.add(lane, *row, command.sender, unit);
+  unit.request(request);
+  unit.submit(true);
+  return true;
+}
+
 void LaneCommands::add_step(LaneState& lane, CommandRow& row, CommandState state, UnitDraft& unit,
                             const CommandSender* new_sender) {
   if (row.steps.size() >= progress_steps_max && state == state_of(row)) row.steps.pop_back();
   row.steps.push_back({state, context_.wall});
+  const CommandSender sender = new_sender != nullptr ? *new_sender : senders_.latest(lane, row);
+  reports_.add(lane, row, sender, unit);
   const Bytes& stream = context_.settings.fleet.command_stream;
   if (stream.empty()) return;
-  const CommandSender sender = new_sender != nullptr ? *new_sender : senders_.latest(lane, row);
   const MessageRef event = make_device_event(
       publisher_, row.device, event_topic("commands", row.device), command_event(row, sender),
       {0, 0, context_.wall}, results_.event_properties(lane, row));
@@ -293,7 +337,9 @@ void LaneCommands::follow_senders() {
     if (right == Right::valid) {
       release(*lane, *row);
     } else if (right == Right::revoked) {
-      stop(*lane, *row, CommandState::cancelled, "the sender's token was revoked");
+      stop(*lane, *row, CommandState::cancelled,
+           CommandSenders::find(*lane, *row).mqtt ? "the sender's grant was removed"
+                                                  : "the sender's token was revoked");
     } else {
       step(*lane, row->device, row->id, CommandState::expired, true);
     }
@@ -526,7 +572,8 @@ void LaneCommands::offer(LaneState& lane, const CommandRow& row, ConnectionId co
   const CommandRow* const now = latest(lane, row.device, row.id);
   if (now == nullptr || state_of(*now) > CommandState::sent) return;
   if (const auto send = send_of(pass_gate(lane, row, CommandPurpose::delivery)))
-    context_.to_front(connection, hop::CommandDeliver{connection, row.id, Carried{message_of(*send)}});
+    context_.to_front(connection,
+                      hop::CommandDeliver{connection, row.id, Carried{message_of(*send)}});
 }
 
 void LaneCommands::on(const hop::CommandOffer& wanted) {

@@ -18,6 +18,7 @@
 #include "broker/session/leader/lane_context.hpp"
 #include "broker/session/leader/lane_guards.hpp"
 #include "broker/session/leader/presence.hpp"
+#include "broker/session/leader/sender_reports.hpp"
 #include "broker/session/publish/publisher.hpp"
 
 namespace naru::broker {
@@ -44,6 +45,14 @@ class LaneCommands {
   // For the API; `request` is answered when it is on disk.
   bool submit(const NewCommand& command, std::uint64_t request);  // False if it was not created.
   bool cancel(BytesView device, BytesView id, std::uint64_t request);  // False: it is too late.
+
+  // An MQTT client has repeated its command. Reports the state again, and gives the result to the
+  // new Response Topic. Returns false, and does nothing, if the command is not that client's.
+  bool report_again(const NewCommand& command, std::uint64_t request);
+  // Returns false if the command's MQTT sender lacks a grant on this node.
+  bool is_granted(const NewCommand& command) const;
+  // Returns true if the command's sender may send only some command names.
+  bool has_name_limit(const LaneState& lane, const CommandRow& row) const;
 
   // Each returns why the ledger has no room for it, or an empty string. A repeat always has room.
   Bytes check_room(const NewCommand& command);
@@ -147,6 +156,7 @@ class LaneCommands {
   CommandHolds holds_;
   CommandResults results_;
   CommandSenders senders_;
+  SenderReports reports_;
   // With a record on its way, as they will be: by device, zero, id.
   LaneLocal<std::map<Bytes, LatestCommand, std::less<>>> latest_{context_.leading};
   LaneLocal<std::map<Bytes, Bytes>> reply_faults_{context_.leading};  // By the same name.

@@ -59,7 +59,10 @@ bool has_only_puts(const Batch& rows) {
 // ---- a unit that is being put together ---------------------------------------------------------
 
 cluster::LanePosition UnitDraft::add(LaneState& lane, Body body, MessageRef message) {
-  if (unit_.message && std::holds_alternative<OutboxPut>(body)) {
+  const auto* const enqueued = std::get_if<Enqueued>(&body);
+  const bool has_own_message = enqueued != nullptr ? enqueued->message != unit_.message
+                                                   : std::holds_alternative<OutboxPut>(body);
+  if (unit_.message && has_own_message) {
     auto& [earlier, rows] = parts_.emplace_back(PendingUnit{}, std::exchange(unit_, {}));
     earlier.records = std::exchange(pending_.records, {});
     rows.joins_next = true;

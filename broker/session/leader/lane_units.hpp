@@ -139,7 +139,7 @@ class UnitDraft {
   LaneUnits& units_;
   PendingUnit pending_;
   storage::CommitUnit unit_;
-  // A journal entry holds one message, so a further outbox begins a new part. The committer writes
+  // A journal entry holds one message, so a further one begins a new part. The committer writes
   // these earlier parts in one batch with the last.
   std::vector<std::pair<PendingUnit, storage::CommitUnit>> parts_;
   bool is_urgent_ = false;

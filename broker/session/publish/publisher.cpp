@@ -29,6 +29,7 @@ BytesView no_more(Late what) {
   switch (what) {
     case Late::will: return "the will is no longer authorized";
     case Late::delayed: return "the delayed publish is no longer authorized";
+    case Late::response: return "the Response Topic of a command is no longer authorized";
   }
   return {};
 }
@@ -101,6 +102,18 @@ void Publisher::match(BytesView topic) {
 bool Publisher::is_wanted(BytesView topic) {
   match(topic);
   return !matches_.routes.empty();
+}
+
+bool Publisher::has_state_rule(BytesView topic) {
+  match(topic);
+  return std::ranges::any_of(matches_.routes, [this](const Route& route) {
+    return route.kind == Route::Kind::rule &&
+           rules_.rules()[static_cast<std::size_t>(route.owner)].stream == state_stream;
+  });
+}
+
+bool Publisher::has_password(BytesView user) const {
+  return gate_ != nullptr && gate_->has_user(user);
 }
 
 bool Publisher::has_subscriber(BytesView topic) {
@@ -450,7 +463,11 @@ void Publisher::send_spooled(const SpooledHop& hop, const Waiter& waiter) {
 }
 
 bool Publisher::admits_late(Late what, const AclSubject& subject, BytesView topic) {
-  if (gate_ == nullptr || is_still_authorized(*gate_, settings_.fleet, what, subject, topic))
+  // The topic was an ordinary one if the message is older than the first command_grant.
+  const bool is_reserved =
+      classify_topic(settings_, topic, subject.client_id).kind == TopicKind::command_request;
+  if (!is_reserved &&
+      (gate_ == nullptr || is_still_authorized(*gate_, settings_.fleet, what, subject, topic)))
     return true;
   ++counters_.denied_publishes;
   output_.denials.push_back({Denial::Kind::publish,

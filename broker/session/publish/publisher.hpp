@@ -59,7 +59,8 @@ class Publisher {
   // Bridges get a drop notice. Returns true if on_published() will follow.
   bool report_discarded(const storage::MessageView& view, const TopicClass& topic,
                         const Route& from, const Waiter& waiter);
-  bool is_wanted(BytesView topic);       // By anybody.
+  bool is_wanted(BytesView topic);  // By anybody.
+  bool has_state_rule(BytesView topic);
   bool has_subscriber(BytesView topic);  // Rules do not count.
   bool has_rule(BytesView topic);
   // Returns true if this client subscribes. For a connection of another node, any there counts.
@@ -70,6 +71,7 @@ class Publisher {
   // Wills and delayed publishes go out from lanes: whether their clients still may. A refusal is
   // counted and explained. Before use_gate() everybody may.
   void use_gate(const Gate& gate) { gate_ = &gate; }
+  bool has_password(BytesView user) const;
   // What cannot reach its node waits there; before use_lanes() it fails. Failures are the lanes'.
   void use_lanes(PublishSpool& spool, FailedPublishers& failed) {
     router_->use_spool(spool);

@@ -36,6 +36,16 @@ void describe_row(const broker::CommandSender& row, Json& out) {
   out["limited"] = row.is_limited;
 }
 
+void describe_row(const broker::MqttSender& row, Json& out) {
+  out["user"] = text_or_base64(row.user);
+  out["sender_client_id"] = text_or_base64(row.client_id);
+  out["response_topic"] = text_or_base64(row.response_topic);
+}
+
+void describe_row(const broker::MappedRow& row, Json& out) {
+  out["mapping"] = text_or_base64(row.mapping);
+}
+
 void describe_row(const broker::TimedGuard& row, Json& out) {
   describe_row(row.guard, out);
   out["for_s"] = row.guard.for_s;

@@ -9,6 +9,7 @@
 #include "broker/api/commands/campaign.hpp"
 #include "broker/fleet/device/presence_row.hpp"
 #include "broker/fleet/device/state_condition.hpp"
+#include "broker/fleet/mapping/mapped_row.hpp"
 #include "broker/rules/report_head.hpp"
 #include "storage/tables/definitions_row.hpp"
 #include "storage/tables/schema.hpp"
@@ -34,6 +35,8 @@ TEST_CASE("The stored formats of the fleet's API are frozen", "[api]") {
          ReportHead{ReportHead::Kind::batch, {9, TimeSource::device_clock, true}});
   freeze(golden, "unfit values", UnfitValues{{"a"}, 9});
   freeze(golden, "sender", CommandSender{"token:t", "ab", true, 7, 9});
+  freeze(golden, "mqtt sender", MqttSender{"u", "c", "i", "r", "d", true});
+  freeze(golden, "mapped", MappedRow{"m"});
 
   DeviceState state{7, 8, {1, 2, 3}, {4, 5, 6}, {}, {}};
   state.merge(
