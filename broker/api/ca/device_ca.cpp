@@ -12,6 +12,7 @@
 #include "broker/api/devices/device_routes.hpp"
 #include "broker/api/records/record_calls.hpp"
 #include "broker/net/http/json_fields.hpp"
+#include "broker/session/command/command_grant.hpp"
 #include "broker/session/context/device_names.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/digest.hpp"
@@ -281,13 +282,15 @@ Answer enroll_device(Call call) {
       call_lane(call.derive("GET", write_path({"v1", "devices", name})), name, get_device);
   const HttpResponse device = co_await std::move(asking);
   if (device.status != 200 && device.status != 404) co_return device;
-  Question<std::size_t> question = [name](ShardCore& core) {
-    return strip_program_suffix(core.settings().fleet, name).size();
+  // A claim must not become another device's program, or a user that may send commands.
+  Question<bool> question = [name](ShardCore& core) {
+    const FleetSettings& fleet = core.settings().fleet;
+    return strip_program_suffix(fleet, name) != name ||
+           (fleet.command_grants && fleet.command_grants->has_user(name));
   };
-  auto stripping = ask<std::size_t>(call.control, 0, std::move(question));
-  const std::size_t stem_size = co_await std::move(stripping);
-  const bool is_known =
-      device.status == 200 || call.control->has_user(name) || stem_size != name.size();
+  auto checking = ask<bool>(call.control, 0, std::move(question));
+  const bool is_reserved = co_await std::move(checking);
+  const bool is_known = device.status == 200 || call.control->has_user(name) || is_reserved;
   IdentityEdit edit = [registry = call.registry, credential, name, certificate = *certificate,
                        is_known](std::optional<DeviceIdentity>& identity, Json& /*answer*/) {
     DeviceCredential requester = registry->find(credential);

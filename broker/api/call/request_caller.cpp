@@ -4,6 +4,7 @@
 #include "broker/api/call/call.hpp"
 #include "broker/api/call/command_request.hpp"
 #include "broker/auth/role.hpp"
+#include "broker/text/take_until.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -18,8 +19,9 @@ RequestCaller caller_of_grant(const HttpRequest& request) {
       {request.source.empty() ? request.caller : "source:" + request.source, grant.token_id},
       grant.role.empty() || grant.role == name_of(Role::admin)};
   caller.has_time_range = grant.times.has_value();
-  if (grant.commands.empty()) return caller;
   CommandSender& sender = caller.sender;
+  if (MqttSender mqtt; storage::decode_row(grant.mqtt_sender, mqtt)) sender.mqtt = std::move(mqtt);
+  if (grant.commands.empty() && !sender.mqtt) return caller;
   sender.is_limited = true;
   sender.records_version = grant.records_version;
   sender.ends_at = grant.expires_at;
@@ -41,7 +43,12 @@ RequestCaller caller_of(const HttpRequest& request) {
   const Bytes attached = text_parameter(request.query, caller_parameter);
   if (!request.passed_on || attached.empty()) return caller_of_grant(request);
   RequestCaller caller;
-  if (!storage::decode_row(decode_base64url(attached).value_or(""), caller)) return {{}, false};
+  BytesView parts = attached;
+  const auto take_part = [&parts](auto& row) {
+    return storage::decode_row(decode_base64url(take_until(parts, '.')).value_or(""), row);
+  };
+  if (!take_part(caller) || (!parts.empty() && !take_part(caller.sender.mqtt.emplace())))
+    return {{}, false};
   return caller;
 }
 
@@ -63,7 +70,9 @@ void attach_caller(HttpRequest& request, WallMillis now) {
   if (request.caller.empty() && request.source.empty()) return;
   RequestCaller caller = caller_of_grant(request);
   caller.arrived_at = now - age_on_this_node(request);
-  set_parameter(request, caller_parameter, encode_base64url(storage::encode_row(caller)));
+  Bytes value = encode_base64url(storage::encode_row(caller));
+  if (caller.sender.mqtt) value.append(".").append(encode_base64url(request.grant.mqtt_sender));
+  set_parameter(request, caller_parameter, value);
 }
 
 std::optional<HttpResponse> refuse_attached_caller(const HttpRequest& request) {
@@ -94,7 +103,8 @@ std::optional<HttpResponse> use_only_match(const std::vector<Bytes>& matches, By
 
 bool may_have_sent_earlier(const HttpRequest& request, const CommandSender& stored) {
   static_assert(feature::token_time_range.version >= feature::command_senders.version);
-  return stored.name.empty() && !caller_of(request).has_time_range;
+  const RequestCaller caller = caller_of(request);
+  return stored.name.empty() && !caller.has_time_range && !caller.sender.mqtt;
 }
 
 }  // namespace naru::broker

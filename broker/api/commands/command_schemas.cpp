@@ -8,6 +8,24 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
     max_age_s:int The greatest age of each value that the condition reads
     wait:bool Keep the command queued until the condition holds. Needs `max_age_s`.
     for_s:int For how long the device's reports must show that the condition has held. Needs `wait`.)"},
+  {"MappingRequest", "How commands reach devices that speak their own topics", R"(
+    match!any The pattern of its devices, or a list of patterns
+    command:any The command name to which it applies, or a list of names; by default all
+    topic!str The template of the topic
+    payload:str The template of the payload; by default the command's payload
+    result:str The topic filter of the result
+    succeeded_when:str The condition on such a message that makes the command `succeeded`
+    failed_when:str The condition that makes it `failed`
+    via:str The user name and client id of the program that serves the devices)"},
+  {"Mapping", "A mapping", R"(
+    name!str Its name
+    version:int With `with_version`: the value for `if_version`
+    +MappingRequest
+    problem:str Why it does not work on this node
+    missing:[int])"},
+  {"Mappings", "A page of mappings", R"(
+    mappings![Mapping]
+    next:str)"},
   {"CommandRequest", "A new command", R"(
     name!str The action, such as `unlock`
     payload:any Its arguments

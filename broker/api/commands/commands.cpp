@@ -9,8 +9,7 @@
 #include "broker/api/commands/command_history.hpp"
 #include "broker/api/commands/command_routes.hpp"
 #include "broker/api/commands/queued_reason.hpp"
-#include "broker/session/leader/command_senders.hpp"
-#include "broker/session/leader/lane_guards.hpp"
+#include "broker/session/leader/lane_commands.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/json/exact_json.hpp"
 #include "cluster/lanes/lane_id.hpp"
@@ -102,7 +101,7 @@ HttpResponse answer_again(const GuardedCommand& row, const CommandRequest& wante
 
 struct Submission {
   bool is_created = false;
-  Bytes refusal;  // Why the ledger has no room for it.
+  std::optional<HttpResponse> refusal;
 };
 
 // Resumes when the command is on disk, or at once if its id is taken. Returns false if the store
@@ -111,12 +110,25 @@ awaitable<bool> submit(Control* control, NewCommand command, std::shared_ptr<Sub
   const std::uint16_t shard = control->shard_of(command.device);
   std::function<bool(ShardCore&, std::uint64_t)> run = [command, outcome](ShardCore& core,
                                                                           std::uint64_t request) {
-    outcome->refusal = core.lanes().check_room(command);
-    if (!outcome->refusal.empty()) return false;
+    if (!core.lanes().commands().is_granted(command)) {
+      outcome->refusal = refuse(
+          403, "the node that leads this device lacks the command_grant; reload it on every node");
+    } else if (const Bytes fault = core.lanes().check_room(command); !fault.empty()) {
+      outcome->refusal = refuse(409, fault);
+    }
+    if (outcome->refusal) return false;
     outcome->is_created = core.lanes().submit(command, request);
     return true;
   };
   return control->commit(shard, std::move(run));
+}
+
+awaitable<bool> report_again(Control* control, NewCommand command) {
+  const std::uint16_t shard = control->shard_of(command.device);
+  return control->commit(shard,
+                         [command = std::move(command)](ShardCore& core, std::uint64_t request) {
+                           return core.lanes().commands().report_again(command, request);
+                         });
 }
 
 // Resumes when the command has another number of steps, or is gone. Polling copies no payload.
@@ -164,11 +176,11 @@ Answer post_command(Call call) {
   const auto outcome = std::make_shared<Submission>();
   auto submitting = submit(call.control, command, outcome);
   const bool committed = co_await std::move(submitting);
-  if (!outcome->refusal.empty()) co_return refuse(409, outcome->refusal);
+  if (outcome->refusal) co_return std::move(*outcome->refusal);
   if (!committed) co_return not_committed();
   auto asking = ask_command(call.control, device, command.id);
   MaybeCommand row = co_await std::move(asking);
-  if (row) co_return outcome->is_created ? reply_with(*row, 201) : answer_again(*row, *wanted);
+  if (row && outcome->is_created) co_return reply_with(*row, 201);
   // Another request has a command with this id on its way to the disk at this moment.
   const Patience patience{call.request, wait_seconds_max};
   while (!row && !patience.over() && call.control->home_elsewhere(device) == 0) {
@@ -177,7 +189,11 @@ Answer post_command(Call call) {
     auto polling = ask_command(call.control, device, command.id);
     row = co_await std::move(polling);
   }
-  co_return row ? answer_again(*row, *wanted) : not_committed();
+  if (!row) co_return not_committed();
+  if (!sender.mqtt || !is_same_command(*row, *wanted)) co_return answer_again(*row, *wanted);
+  auto reporting = report_again(call.control, std::move(command));
+  const bool is_reported = co_await std::move(reporting);
+  co_return is_reported ? reply_with(*row) : not_committed();
 }
 
 // GET /v1/devices/DEVICE/commands/ID?wait=S&version=V
@@ -257,7 +273,8 @@ Answer cancel_command(Call call) {
   if (!*cancelled) {
     co_return refuse(
         409, "command '" + id + "' cannot be cancelled, it is " +
-                 Bytes{has_ended(state_of(*row)) ? name(state_of(*row)) : "in ChirpStack's queue"} +
+                 Bytes{has_ended(state_of(*row)) ? name(state_of(*row))
+                                                 : "sent by a mapping or in ChirpStack's queue"} +
                  "; send another command instead");
   }
   co_return reply_with(*row);

@@ -79,6 +79,11 @@ QueuedReason find_queued_reason(ShardCore& core, const CommandRow& command) {
       core.lanes().commands().decide(lane, command, CommandPurpose::preview);
   if (waits_for(decided, {verdict::Wait::Reason::restore, verdict::Wait::Reason::clock}))
     return {explain_verdict(decided)};
+  for (const CommandDelivery* const protocol : core.lanes().context().deliveries) {
+    const Bytes delay = protocol->explain_delay(command);
+    const Bytes obstacle = explain_verdict(decided);
+    if (!delay.empty()) return {obstacle.empty() ? delay : obstacle};
+  }
   if (const BytesView fault = core.lanes().commands().reply_fault(command); !fault.empty())
     return {"The device's reply could not be read: " + Bytes{fault} + "."};
   const auto* const attachment = core.lanes().parts().gateways.serving(command.device);

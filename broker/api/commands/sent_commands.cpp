@@ -18,15 +18,16 @@ namespace {
 constexpr std::uint64_t sender_cancel_seconds = 20;
 
 Result<SenderFilter> parse_sender_filter(const Query& query) {
-  constexpr auto kinds = std::to_array<BytesView>({"token:", "jwt:", "uid:", "source:"});
+  constexpr auto kinds = std::to_array<BytesView>({"token:", "jwt:", "uid:", "source:", "mqtt:"});
   constexpr std::size_t sender_bytes_max = 256, token_id_digits = 16;
   SenderFilter filter{text_parameter(query, "sender"), text_parameter(query, "token_id")};
   const auto has_kind = [&](BytesView kind) { return filter.name.starts_with(kind); };
   if (std::ranges::none_of(kinds, has_kind) || filter.name.size() > sender_bytes_max ||
       !mqtt::valid_utf8(filter.name)) {
-    return Error{Errc::invalid,
-                 "sender must be token:NAME, jwt:SUBJECT, uid:NUMBER or source:NAME, in at most "
-                 "256 bytes of UTF-8"};
+    return Error{
+        Errc::invalid,
+        "sender must be token:NAME, jwt:SUBJECT, uid:NUMBER, source:NAME or mqtt:USER, in at most "
+        "256 bytes of UTF-8"};
   }
   if (query.contains("token_id") &&
       (filter.token_id.size() != token_id_digits ||

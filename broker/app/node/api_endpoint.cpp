@@ -62,6 +62,7 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
   history_ = std::make_unique<MetricHistory>(control);
   const Handler api = make_api(control, {mirror_.get(), audit_.get(), campaigns_.get(),
                                          history_.get(), &connect_, registry});
+  published_ = std::make_unique<PublishedCommands>(control, api, config.api_request_rate);
   if (registry != nullptr)
     provisioner_ = std::make_unique<Provisioner>(control, *registry, *mirror_);
   servers_.push_back(std::make_unique<HttpServer>(io, config.api_socket, api, carries_file));
@@ -102,6 +103,7 @@ void ApiEndpoint::stop() {
   if (campaigns_) campaigns_->stop();
   if (history_) history_->stop();
   if (provisioner_) provisioner_->stop();
+  if (published_) published_->stop();
   for (const auto& server : servers_) server->stop();
 }
 
@@ -120,6 +122,18 @@ void ApiEndpoint::provision(Shard& shard, ProvisioningRequest request) {
   };
   first_->post([this, request = std::move(request), respond](ShardCore&) {
     boost::asio::co_spawn(first_->context(), provisioner_->answer(request), respond);
+  });
+}
+
+void ApiEndpoint::send_command(Shard& shard, PublishedCommand command) {
+  const auto request = std::make_shared<const PublishedCommand>(std::move(command));
+  const auto respond = [&shard, request](const std::exception_ptr&, CommandAnswer answer) {
+    shard.post([request, answer = std::move(answer)](ShardCore& core) {
+      core.front().command_requests().on_answer(*request, answer, core.live());
+    });
+  };
+  first_->post([this, request, respond](ShardCore&) {
+    boost::asio::co_spawn(first_->context(), published_->answer(request), respond);
   });
 }
 

@@ -2,7 +2,7 @@
 //
 // ApiEndpoint serves the node's /v1 API on shard 0: on its Unix socket, on each `http_api`
 // listener, and to the other nodes. The listeners also serve the dashboard. It also runs the
-// device CA's provisioning.
+// device CA's provisioning, and stores the commands that MQTT clients publish.
 //
 // Owned by Node. Shard 0 must end before close().
 #pragma once
@@ -16,6 +16,7 @@
 #include "broker/api/ca/provisioner.hpp"
 #include "broker/api/call/call.hpp"
 #include "broker/api/commands/campaign_runner.hpp"
+#include "broker/api/commands/published_commands.hpp"
 #include "broker/api/metrics/metric_history.hpp"
 #include "broker/api/records/record_mirror.hpp"
 #include "broker/app/access/listeners.hpp"
@@ -46,6 +47,8 @@ class ApiEndpoint {
   void answer(HttpRequest request, std::function<void(HttpResponse)> done);
   // Posts the response to the shard. Any thread. REQUIRES: is_open(), and there is a device CA.
   void provision(Shard& shard, ProvisioningRequest request);
+  // Posts the answer to the shard. Any thread. REQUIRES: is_open().
+  void send_command(Shard& shard, PublishedCommand command);
 
  private:
   const LocalConnect connect_;
@@ -55,6 +58,7 @@ class ApiEndpoint {
   std::unique_ptr<AuditLog> audit_;
   std::unique_ptr<CampaignRunner> campaigns_;
   std::unique_ptr<MetricHistory> history_;
+  std::unique_ptr<PublishedCommands> published_;
   std::unique_ptr<Provisioner> provisioner_;          // Null without a device CA.
   std::vector<std::unique_ptr<HttpServer>> servers_;  // The first has the Unix socket.
   std::atomic<bool> is_open_{false};

@@ -65,6 +65,9 @@ class ShardServices final : public ShardHost {
   void provision(std::uint16_t shard, ProvisioningRequest request) override {
     api_.provision(*shards_[shard], std::move(request));
   }
+  void send_command(std::uint16_t shard, PublishedCommand command) override {
+    api_.send_command(*shards_[shard], std::move(command));
+  }
 
   ConnectionQuota::Refusal admit_connection(int fd, Listener& to, BytesView address) override {
     return limiter_.admit(fd, to, address, now());

@@ -38,6 +38,7 @@ struct HttpGrant {
   WallMillis expires_at = 0;
   std::uint64_t records_version = 0;
   std::optional<GrantedTimes> times{};
+  Bytes mqtt_sender{};  // An encoded MqttSender, if a publish has made the request.
 };
 
 struct RequestHeaders {

@@ -85,8 +85,8 @@ void write_unsuback(Connection& c, mqtt::PacketId id, BytesView codes) {
   write_fitting(c, mqtt::Unsuback{id, mqtt::ReasonCodes{codes}, text_of_codes(c, codes)});
 }
 
-void write_ack_refusal(Connection& c, const AckRing::Entry& ack) {
-  const mqtt::Ack refusal{ack.packet_id, ack.reason, text_of(ack)};
+void write_ack_refusal(Connection& c, const AckRing::Entry& ack, BytesView text) {
+  const mqtt::Ack refusal{ack.packet_id, ack.reason, text.empty() ? text_of(ack) : text};
   write_fitting(c, refusal,
                 [&](const mqtt::Ack& each) { mqtt::encode(each, ack.type, c.version, c.output); });
 }

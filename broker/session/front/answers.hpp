@@ -22,7 +22,8 @@ void write_disconnect(Connection& c, mqtt::ReasonCode reason, BytesView text);
 void write_suback(Connection& c, mqtt::PacketId id, BytesView codes);
 void write_unsuback(Connection& c, mqtt::PacketId id, BytesView codes);
 
-void write_ack_refusal(Connection& c, const AckRing::Entry& ack);
+// Without `text`, it has the text of the entry.
+void write_ack_refusal(Connection& c, const AckRing::Entry& ack, BytesView text = {});
 inline void write_ack(Connection& c, const AckRing::Entry& ack) {
   if (mqtt::is_failure(ack.reason) && c.handshake.wants_reasons) return write_ack_refusal(c, ack);
   mqtt::encode_ack(c.output, c.version, ack.type, ack.packet_id, ack.reason);

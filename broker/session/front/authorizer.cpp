@@ -9,6 +9,7 @@
 #include "broker/session/front/aws_clients.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/name_ownership.hpp"
+#include "broker/session/topics/sender_topics.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
@@ -25,6 +26,18 @@ constexpr BytesView credential_revoked = "the client is no longer authorized aft
 
 Access access_of(Authorizer::Action action) {
   return action == Authorizer::Action::publish ? Access::write : Access::read;
+}
+
+// Returns the user whose command states the topic or filter has, if such topics are private.
+std::optional<BytesView> owner_of_states(const FleetSettings& fleet, BytesView topic) {
+  if (!fleet.command_grants) return std::nullopt;
+  const auto shared = mqtt::parse_shared(topic);
+  return user_of_state_topic(shared ? shared->filter : topic);
+}
+
+// Returns true if neither a listener's ACL nor acl_http_url has a say about the topic or filter.
+bool is_decided_by_broker(const FleetSettings& fleet, BytesView topic) {
+  return is_provisioning_topic(fleet, topic) || owner_of_states(fleet, topic);
 }
 
 Bytes why_denied(const KnownRight* known) {
@@ -116,6 +129,8 @@ bool Authorizer::check(const Connection& c, Action action, BytesView topic) {
   if (c.access.is_claim() || is_provisioning_topic(fleet, topic)) {
     return check_provisioning(c, action, topic);
   }
+  if (const auto user = owner_of_states(fleet, topic))
+    return check_command_states(c, action, topic, *user);
   return (!fleet.aws_iot || AwsClients{context_}.authorize(c, action, topic)) &&
          check_acls(c, action, topic);
 }
@@ -143,8 +158,18 @@ bool Authorizer::check_provisioning(const Connection& c, Action action, BytesVie
   return false;
 }
 
+bool Authorizer::check_command_states(const Connection& c, Action action, BytesView topic,
+                                      BytesView user) {
+  const bool is_own = !user.empty() && user == granted_user_of(context_.settings.fleet, c);
+  if (is_own && (action == Action::subscribe || token_allows(c, Access::read, topic))) return true;
+  context_.report_denial(c, action, topic,
+                         is_own ? "the claim acl of the token denies the topic"
+                                : "only their sender can read the states of commands");
+  return false;
+}
+
 bool Authorizer::find_or_ask(Connection& c, Action action, BytesView topic) {
-  if (is_provisioning_topic(context_.settings.fleet, topic)) return true;
+  if (is_decided_by_broker(context_.settings.fleet, topic)) return true;
   const KnownRight* const known = find_right(c, access_of(action), topic);
   if (known != nullptr && context_.now < known->until) return true;
   // The cache is emptied only between packets: one packet needs all its answers at once.
@@ -170,7 +195,7 @@ bool Authorizer::has_answers(Connection& c, const mqtt::Subscribe& packet) {
 }
 
 bool Authorizer::check_answer(const Connection& c, Action action, BytesView topic) {
-  if (is_provisioning_topic(context_.settings.fleet, topic)) return true;
+  if (is_decided_by_broker(context_.settings.fleet, topic)) return true;
   const KnownRight* const known = find_right(c, access_of(action), topic);
   if (known != nullptr && known->allowed) return true;
   context_.report_denial(c, action, topic, why_denied(known));

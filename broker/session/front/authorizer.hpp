@@ -36,7 +36,8 @@ class Authorizer {
   // Returns true if the ACLs allow the action. Counts and logs a denial.
   bool acls_allow(const Connection& c, Action action, BytesView topic) {
     const FleetSettings& fleet = context_.settings.fleet;
-    return (!c.access.has_acl() && !fleet.aws_iot && !fleet.credentials) || check(c, action, topic);
+    const bool has_private_topics = fleet.aws_iot || fleet.credentials || fleet.command_grants;
+    return (!c.access.has_acl() && !has_private_topics) || check(c, action, topic);
   }
   // Returns true if the service's answer is known or not needed. Otherwise asks the service.
   bool has_answer(Connection& c, Action action, BytesView topic) {
@@ -65,6 +66,8 @@ class Authorizer {
   // Any client may subscribe to a provisioning topic, but no message is delivered on one. That is
   // all that a claim may do, apart from its requests.
   bool check_provisioning(const Connection& c, Action action, BytesView topic);
+  // Only their sender reads the states of commands, and it needs no ACL entry for them.
+  bool check_command_states(const Connection& c, Action action, BytesView topic, BytesView user);
   bool find_or_ask(Connection& c, Action action, BytesView topic);
   bool check_answer(const Connection& c, Action action, BytesView topic);
   bool is_credential_revoked(const Connection& c) const;

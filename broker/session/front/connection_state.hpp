@@ -51,6 +51,8 @@ enum class ReadBlock : std::uint8_t {
   failover = 32,
   // Set while a request for a certificate is unanswered.
   provisioning = 64,
+  // Set while a publish that asks for a command is unanswered.
+  command_request = 128,
 };
 
 // Belongs to ReadGate. The other parts set and clear their own ReadBlock.

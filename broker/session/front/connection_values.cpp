@@ -1,5 +1,7 @@
 #include "broker/session/front/connection_values.hpp"
 
+#include "broker/session/command/command_grant.hpp"
+
 #include <algorithm>
 
 namespace naru::broker {
@@ -25,6 +27,33 @@ PolicyValues& values_of(Connection& c) {
 
 AclSubject subject_of(const Connection& c) {
   return {c.identity, c.client_id, c.access.granted ? c.access.granted->values.get() : nullptr};
+}
+
+namespace {
+
+bool speaks_for_itself(const Connection& c) {
+  const bool is_https = c.peer.names && c.peer.names->is_https;
+  return !c.peer.own_bridge && !c.handshake.is_bridge && !is_https && !c.access.is_claim();
+}
+
+}  // namespace
+
+BytesView own_user_of(const Connection& c) {
+  return speaks_for_itself(c) && c.access.is_verified() ? BytesView{c.identity} : BytesView{};
+}
+
+BytesView granted_user_of(const FleetSettings& fleet, const Connection& c) {
+  if (!fleet.command_grants || !speaks_for_itself(c)) return {};
+  if (const BytesView user = own_user_of(c); !user.empty())
+    return is_grantable_user(user) ? user : BytesView{};
+  const bool is_local =
+      std::ranges::count(fleet.command_grants->local_listeners, c.peer.listener) != 0;
+  return is_local ? local_user : BytesView{};
+}
+
+bool token_allows(const Connection& c, Access access, BytesView topic) {
+  const Acl* const acl = c.access.token_acl();
+  return acl == nullptr || acl->check(subject_of(c), access, topic).allowed;
 }
 
 Route route_of(const Connection& c, Place here) {

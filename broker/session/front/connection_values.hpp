@@ -23,6 +23,13 @@ inline ClientIdRule client_ids_of(const Gate& gate, const Connection& c) {
   if (c.access.device() != nullptr) rule.from = ClientIdRule::From::user;
   return rule;
 }
+// Returns the authenticated user name of a client that publishes its own messages, or else an empty
+// string. A bridge and an HTTPS request pass on the messages of others.
+BytesView own_user_of(const Connection& c);
+// Returns the name by which a CommandGrant can know the client, or an empty string.
+BytesView granted_user_of(const FleetSettings& fleet, const Connection& c);
+// Returns false if the claim `acl` of the client's token denies the topic.
+bool token_allows(const Connection& c, Access access, BytesView topic);
 // Where its messages go and its filters point. here: the front's.
 Route route_of(const Connection& c, Place here);
 hop::Attach attach_of(const Connection& c);  // But for its will.

@@ -24,14 +24,16 @@ Front::Front(const ShardSettings& settings, ShardRoutes& routes, const Gate& gat
                       outbound_.release(c);
                       gateways_.release(c);
                       HandedCommands::release(c);
+                      command_requests_.release(c);
                     }),
       read_gate_(context_, disconnector_, routes, budget_),
       authorizer_(context_, gate),
       handshake_(context_, timers_, disconnector_, read_gate_, authorizer_, gate, publisher),
       subscriptions_(context_, disconnector_, authorizer_, routes, retained, budget_),
       outbound_(context_, authorizer_, retained, budget_),
+      command_requests_(context_, disconnector_, read_gate_, authorizer_, publisher),
       inbound_(context_, disconnector_, read_gate_, authorizer_, outbound_, gateways_,
-               handed_commands_, publisher),
+               handed_commands_, command_requests_, publisher),
       missed_subscribers_(context_, routes, disconnector_) {}
 
 // ---- sockets -----------------------------------------------------------------------------------

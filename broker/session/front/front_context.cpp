@@ -2,6 +2,7 @@
 
 #include "broker/session/context/command_route.hpp"
 #include "broker/session/hop/state_request.hpp"
+#include "storage/base/features_5.hpp"
 
 namespace naru::broker {
 

@@ -59,6 +59,8 @@ bool Inbound::on_publish(Connection& c, const mqtt::Frame& frame) {
     return true;
   }
   classify(c, p.topic);
+  if (topic_.kind == TopicKind::command_request)
+    return command_requests_.on_publish(c, p, delay_s != 0, *this);
   if (topic_.kind == TopicKind::gateway_request && delay_s == 0) {
     if (!gateways_.has_answer(c, p.topic) || read_gate_.defers_publish(c, p.topic, p.qos, true))
       return false;
@@ -359,6 +361,7 @@ void Inbound::on(const hop::Received& received) {
 }
 
 bool Inbound::on_pubrel(Connection& c, mqtt::PacketId id) {
+  if (command_requests_.on_pubrel(c, id)) return true;
   if (c.is_persistent()) {
     const hop::Release release{c.lane, c.id, c.session, id};
     if (auto* const unanswered = context_.unanswered(c)) unanswered->add_release(release);

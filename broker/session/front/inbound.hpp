@@ -9,6 +9,7 @@
 #pragma once
 
 #include "broker/session/context/topic_class.hpp"
+#include "broker/session/front/command_requests.hpp"
 #include "broker/session/front/gateways.hpp"
 #include "broker/session/front/handed_commands.hpp"
 #include "broker/session/front/outbound.hpp"
@@ -21,7 +22,7 @@ class Inbound final : public LiveSink {
  public:
   Inbound(FrontContext& context, Disconnector& disconnector, ReadGate& read_gate,
           Authorizer& authorizer, Outbound& outbound, Gateways& gateways,
-          HandedCommands& handed_commands, Publisher& publisher)
+          HandedCommands& handed_commands, CommandRequests& command_requests, Publisher& publisher)
       : context_(context),
         disconnector_(disconnector),
         read_gate_(read_gate),
@@ -29,6 +30,7 @@ class Inbound final : public LiveSink {
         outbound_(outbound),
         gateways_(gateways),
         handed_commands_(handed_commands),
+        command_requests_(command_requests),
         publisher_(publisher) {}
 
   // These return false if the packet was deferred and must be offered again.
@@ -78,6 +80,7 @@ class Inbound final : public LiveSink {
   Outbound& outbound_;
   Gateways& gateways_;
   HandedCommands& handed_commands_;
+  CommandRequests& command_requests_;
   Publisher& publisher_;
   TopicClass topic_;     // Of the current PUBLISH or PUBREL.
   Bytes properties_;     // Of the current publish, if some had to be removed.

@@ -12,6 +12,7 @@
 #include "broker/session/front/answers.hpp"
 #include "broker/session/front/resumption.hpp"
 #include "broker/session/hop/subscription_options.hpp"
+#include "broker/session/topics/sender_topics.hpp"
 
 namespace naru::broker {
 
@@ -171,6 +172,8 @@ void Outbound::on(hop::RetainedFound& found) {
     MessageRef message = found.messages[i].message;
     const MessageView& view = message->view();
     if (is_echo(found.options[i], view, c->client_id)) continue;
+    // The broker retains no state of a command, so this is a client's, from before the first grant.
+    if (context_.settings.fleet.command_grants && user_of_state_topic(view.topic)) continue;
     const std::uint8_t qos = context_.settings.delivery_qos(view.qos, found.options[i] & qos_bits);
     ids.clear();
     if (found.subscription_ids[i] != 0) ids.push_back(found.subscription_ids[i]);

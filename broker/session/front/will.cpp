@@ -23,8 +23,11 @@ NotOffered check_will(FrontContext& context, Authorizer& authorizer, const Conne
     context.report_denial(c, publish, topic, no_delayed_will);
     return {ReasonCode::topic_name_invalid, no_delayed_will};
   }
-  if (classify_topic(settings, topic, c.client_id, c.peer.own_bridge).is_reserved) {
-    context.report_denial(c, publish, topic, brokers_own);
+  const TopicClass found = classify_topic(settings, topic, c.client_id, c.peer.own_bridge);
+  if (found.is_reserved) {
+    const bool is_request = found.kind == TopicKind::command_request;
+    context.report_denial(c, publish, topic,
+                          is_request ? "a will cannot be a command" : brokers_own);
     return not_authorized;
   }
   if (is_too_large(settings, will->payload)) {

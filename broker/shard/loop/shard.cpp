@@ -252,6 +252,8 @@ bool Shard::carry_out() {
   for (ProvisioningRequest& each : core_.front().device_access().take_requests()) {
     host_.provision(self, std::move(each));
   }
+  for (PublishedCommand& each : core_.front().command_requests().take_requests())
+    host_.send_command(self, std::move(each));
   send_all();
   close_all();
   const bool more = !output.resumed.empty() || !output.fetches.empty();

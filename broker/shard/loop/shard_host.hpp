@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/session/context/provisioning_request.hpp"
+#include "broker/session/context/published_command.hpp"
 #include "broker/session/front/connection_quota.hpp"
 #include "broker/shard/loop/mailbox.hpp"
 #include "broker/shard/shard_core.hpp"
@@ -49,6 +50,8 @@ class ShardHost {
   virtual void ask_right(std::uint16_t shard, RightQuestion question) = 0;
   // Has the device CA answer, then calls Shard::post with the response.
   virtual void provision(std::uint16_t shard, ProvisioningRequest request) = 0;
+  // Has the API store the command, then calls Shard::post with the answer.
+  virtual void send_command(std::uint16_t shard, PublishedCommand command) = 0;
   // Whether a limit keeps the connection out. address: as our logs write it.
   virtual ConnectionQuota::Refusal admit_connection(int fd, Listener& listener,
                                                     BytesView address) = 0;

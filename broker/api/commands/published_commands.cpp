@@ -1,0 +1,176 @@
+// broker/api/commands/published_commands.cpp
+#include "broker/api/commands/published_commands.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/call/command_request.hpp"
+#include "broker/api/call/control.hpp"
+#include "broker/auth/role.hpp"
+#include "broker/fleet/device/state_condition.hpp"
+#include "broker/session/topics/sender_topics.hpp"
+#include "broker/text/digest.hpp"
+#include "broker/text/hex.hpp"
+#include "broker/text/json/json_object_writer.hpp"
+#include "broker/text/utf8.hpp"
+#include "storage/base/features_5.hpp"
+#include "storage/base/options.hpp"
+#include "storage/tables/schema.hpp"
+
+namespace naru::broker {
+namespace {
+
+using mqtt::ReasonCode;
+
+// A payload such as ON is a string. One that begins like an object or array is meant as JSON.
+Result<Bytes> body_of_short_form(BytesView name, BytesView payload) {
+  JsonObjectWriter body;
+  body.text("name", name);
+  const std::size_t first = payload.find_first_not_of(" \t\r\n");
+  if (json_value_at(payload, {Bytes{"guard"}, Bytes{"condition"}}).kind == JsonSpan::Kind::text) {
+    return Error{Errc::invalid,
+                 "this guard would only be a part of the payload; publish the command on "
+                 "$commands/DEVICE/send"};
+  }
+  if (payload.empty() || is_json(payload)) {
+    body.raw("payload", payload);
+  } else if (first != BytesView::npos && (payload[first] == '{' || payload[first] == '[')) {
+    return Error{Errc::invalid, "the payload is not valid JSON, or is nested too deeply"};
+  } else if (is_utf8(payload)) {
+    body.text("payload", payload);
+  } else {
+    return Error{Errc::invalid, "the payload must be JSON or text in UTF-8"};
+  }
+  return body.finish();
+}
+
+// The outcome of a guard discloses the values that it reads, as it does to a limited token.
+Result<void> check_limited_guard(const std::optional<CommandGuard>& guard) {
+  if (!guard) return {};
+  if (guard->max_age_s == 0) return Error{Errc::refused, "a guard sent over MQTT needs max_age_s"};
+  if (StateCondition::parse(guard->condition)->fields().reads_tags())
+    return Error{Errc::refused, "a guard sent over MQTT cannot call tag()"};
+  return {};
+}
+
+// Returns the whole seconds that are left. A Message Expiry Interval has the age taken off already.
+std::uint64_t lifetime_left(const PublishedCommand& published, std::uint64_t expires_s,
+                            bool is_stated) {
+  const std::uint64_t age_s = published.age_ms / 1000 + (published.age_ms % 1000 != 0 ? 1 : 0);
+  const std::uint64_t left = expires_s - std::min(expires_s, age_s);
+  if (!published.expiry_s) return left;
+  return std::min<std::uint64_t>(*published.expiry_s, is_stated ? left : command_expiry_s_max);
+}
+
+ReasonCode reason_of_status(unsigned status) {
+  if (status >= 500) return ReasonCode::unspecified_error;
+  if (status == 400) return ReasonCode::payload_format_invalid;
+  if (status == 403) return ReasonCode::not_authorized;
+  return status == 429 ? ReasonCode::quota_exceeded : ReasonCode::implementation_specific_error;
+}
+
+CommandAnswer answer_of_response(const HttpResponse& response) {
+  if (response.status < 300) return {ReasonCode::success, {}};
+  const Json body = parse_json(response.body).value_or(Json::object());
+  CommandAnswer answer{reason_of_status(response.status), body.value("error", "")};
+  if (response.status >= 500) answer.text = CommandAnswer{}.text + " (" + answer.text + ")";
+  return answer;
+}
+
+}  // namespace
+
+Result<HttpRequest> request_of_publish(const PublishedCommand& published) {
+  const SendTopic topic = parse_send_topic(published.topic).value_or(SendTopic{});
+  if (const auto checked = check_device(topic.device); !checked) return checked.error();
+  const Result<Bytes> text = topic.name ? body_of_short_form(*topic.name, published.payload)
+                                        : Result<Bytes>{published.payload};
+  if (!text) return text.error();
+  const Result<CommandRequest> command = parse_command(*text);
+  if (!command) return command.error();
+  const Bytes& user = published.sender.user;
+  const CommandGrant* const grant =
+      published.grants->find(user, topic.device, command->name, command->group);
+  if (grant == nullptr) {
+    const bool lacks_group =
+        published.grants->find(user, topic.device, command->name, {}) != nullptr;
+    return Error{Errc::refused,
+                 lacks_group ? "no command_grant of this user has that group with this command"
+                             : "no command_grant of this user has this command for this device"};
+  }
+  if (const auto checked = check_limited_guard(command->guard); !checked) return checked.error();
+  if (command->id.empty() && published.is_resent && published.qos == mqtt::Qos::exactly_once) {
+    return Error{Errc::busy,
+                 "a resent QoS 2 publish needs an id, because its command may exist already"};
+  }
+  Json body = parse_json(*text).value_or(Json::object());
+  const std::uint64_t lifetime_s =
+      lifetime_left(published, command->expires_s, body.contains("expires_s"));
+  if (lifetime_s == 0) return Error{Errc::busy, "the command has expired on its way to the broker"};
+  body["expires_s"] = lifetime_s;
+  if (command->id.empty()) body["id"] = encode_hex(random_bytes(8));
+  HttpRequest request = make_request(
+      "POST", write_path({"v1", "devices", Bytes{topic.device}, "commands"}), dump(body));
+  request.caller = "mqtt:" + user;
+  request.peer.address = published.address;
+  request.arrival = published.arrival;
+  request.grant = {Bytes{name_of(Role::commander)},
+                   {},
+                   grant->commands,
+                   grant->groups,
+                   encode_hex(sha256(request.caller).substr(0, 8))};
+  request.grant.mqtt_sender = storage::encode_row(published.sender);
+  return request;
+}
+
+bool PublishedCommands::is_within_rate(const Bytes& user) {
+  if (rate_ == 0) return true;
+  const Instant now = SystemClock{}.now();
+  std::optional<TokenBucket>& bucket = requests_.put(user);
+  if (!bucket) bucket.emplace(rate_, now);
+  bucket->refill(rate_, now);
+  return bucket->try_take();
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
+awaitable<CommandAnswer> PublishedCommands::answer(
+    std::shared_ptr<const PublishedCommand> published) {
+  constexpr int attempts_max = 4;
+  constexpr unsigned retry_moments = 25;
+  if (!is_within_rate(published->sender.user)) {
+    co_return CommandAnswer{ReasonCode::quota_exceeded,
+                            "more than " + std::to_string(rate_) +
+                                " commands a second; slow down, or raise max_api_request_rate",
+                            {},
+                            true};
+  }
+  Result<HttpRequest> request = request_of_publish(*published);
+  if (!request) {
+    CommandAnswer refusal = answer_of_response(refuse(request.error()));
+    refusal.ignores_ledger = request.error().code == Errc::busy;
+    co_return refusal;
+  }
+  request->abandoned = [this] { return is_stopped_; };
+  CommandAnswer answer;
+  // The request has an id, so it can be repeated while its lane changes its leader. A new cluster
+  // also reaches its format version in that time.
+  for (int attempt = 0; attempt < attempts_max && !is_stopped_; ++attempt) {
+    if (attempt != 0) {
+      auto pausing = Patience::pause(retry_moments);
+      co_await std::move(pausing);
+    }
+    const auto usable = require_feature(control_.format().version, feature::published_commands);
+    if (!usable) {
+      answer = {ReasonCode::implementation_specific_error, usable.error().text};
+      if (control_.format().highest > control_.format().version) continue;
+      break;
+    }
+    Answer posting = api_(*request);
+    const HttpResponse response = co_await std::move(posting);
+    answer = answer_of_response(response);
+    if (response.status < 500) break;
+  }
+  if (answer.reason == ReasonCode::unspecified_error)
+    answer.id = parse_command(request->body).value().id;
+  co_return answer;
+}
+
+}  // namespace naru::broker
