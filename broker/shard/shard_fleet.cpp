@@ -13,7 +13,8 @@ ShardFleet::ShardFleet(LaneContext& context, LaneParts& parts, Publisher& publis
       jobs(context, parts.clients, parts.commands, parts.outboxes, publisher, fleet.replies()),
       aws_iot(context, fleet.replies(), shadows, jobs),
       lorawan(context, parts.rows, parts.commands, parts.outboxes, publisher, fleet.presence(),
-              fleet.states()) {
+              fleet.states()),
+      mappings(context, parts.clients, parts.rows, parts.commands) {
   configure(context.settings.fleet);
 }
 
@@ -21,7 +22,8 @@ void ShardFleet::configure(const FleetSettings& settings) {
   DeviceProtocols enabled;
   if (settings.aws_iot) enabled.push_back(&aws_iot);
   if (settings.chirpstack) enabled.push_back(&lorawan);
-  fleet.connect({&aws_iot, &lorawan}, std::move(enabled));
+  enabled.push_back(&mappings);  // A command can outlast the last mapping.
+  fleet.connect({&aws_iot, &lorawan, &mappings}, std::move(enabled));
 }
 
 }  // namespace naru::broker

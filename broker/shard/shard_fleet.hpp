@@ -9,6 +9,7 @@
 #include "broker/fleet/aws_iot/lane_aws_iot.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/fleet/lorawan/lane_lorawan.hpp"
+#include "broker/fleet/mapping/lane_mappings.hpp"
 
 namespace naru::broker {
 
@@ -24,6 +25,7 @@ struct ShardFleet {
   LaneJobs jobs;
   LaneAwsIot aws_iot;
   LaneLorawan lorawan;
+  LaneMappings mappings;
 };
 
 }  // namespace naru::broker

@@ -31,4 +31,12 @@ bool any_brings_command(const Filters& filters, BytesView topic) {
                              [&](const FilterView& row) { return brings_command(row, topic); });
 }
 
+// A mapped command is written with QoS 0, so any subscription of the client's own will do.
+template <class Filters>
+bool any_takes_mapped(const Filters& filters, BytesView topic) {
+  return std::ranges::any_of(filters, [&](const FilterView& row) {
+    return !mqtt::is_shared(row.filter) && mqtt::filter_matches(row.filter, topic);
+  });
+}
+
 }  // namespace naru::broker

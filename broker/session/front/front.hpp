@@ -13,6 +13,7 @@
 #include "broker/session/front/device_access.hpp"
 #include "broker/session/front/handshake.hpp"
 #include "broker/session/front/inbound.hpp"
+#include "broker/session/front/mapped_devices.hpp"
 #include "broker/session/front/missed_subscribers.hpp"
 #include "broker/session/front/outbound.hpp"
 #include "broker/session/front/resumption.hpp"
@@ -77,6 +78,8 @@ class Front {
   Outbound& outbound() { return outbound_; }
   Gateways& gateways() { return gateways_; }
   HandedCommands& handed_commands() { return handed_commands_; }
+  CommandRequests& command_requests() { return command_requests_; }
+  MappedDevices& mapped_devices() { return mapped_devices_; }
   Inbound& inbound() { return inbound_; }
   DeviceAccess& device_access() { return device_access_; }
   Resumption& resumption() { return resumption_; }
@@ -100,6 +103,8 @@ class Front {
   Outbound outbound_;
   Gateways gateways_{context_, authorizer_, disconnector_, outbound_};
   HandedCommands handed_commands_{context_, outbound_};
+  MappedDevices mapped_devices_{context_, outbound_};
+  CommandRequests command_requests_;
   Inbound inbound_;
   MissedSubscribers missed_subscribers_;
   DeviceAccess device_access_{context_, disconnector_, read_gate_, authorizer_};

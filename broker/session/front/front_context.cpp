@@ -14,6 +14,11 @@ Denial denial_of(const Connection& c, Denial::Kind kind, BytesView topic, BytesV
 
 }  // namespace
 
+void FrontContext::offer_mapped_commands(const Connection& c) {
+  if (settings.fleet.mappings && settings.cluster.supports(feature::mapped_commands))
+    to_leader(c.lane).emplace_back(hop::RecipientReady{c.client_id});
+}
+
 void FrontContext::offer_commands(const Connection& c) {
   if (!c.is_persistent() && takes_commands(settings, c.subscriptions.filters, c.client_id)) {
     to_leader(c.lane).emplace_back(hop::CommandOffer{c.client_id, c.id});

@@ -49,6 +49,8 @@ struct FrontContext {
   }
   // Lets the lane send commands to a clean session that subscribes to its own.
   void offer_commands(const Connection& c);
+  // Call after a CONNACK or SUBACK, so that a waiting command of a mapping is sent at once.
+  void offer_mapped_commands(const Connection& c);
   // With command_resend, asks the lane for the commands that the client has not answered.
   void request_unanswered(const Connection& c);
   // Has the lane publish the delta of the client's state, if it has one.

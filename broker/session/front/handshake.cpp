@@ -353,6 +353,7 @@ void Handshake::on(const hop::Attached& attached) {
   if (!c->peer.own_bridge) read_gate_.update_rate(*c);
   c->reading.last_received = context_.now;
   if (attached.session_present) context_.request_unanswered(*c);
+  if (attached.session_present) context_.offer_mapped_commands(*c);
   if (c->access.asks_service && attached.session_present) authorizer_.review(*c);
   timers_.schedule(*c);
   context_.output.resumed.push_back(c->id);

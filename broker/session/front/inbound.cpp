@@ -11,6 +11,7 @@
 #include "broker/session/front/delayed_topic.hpp"
 #include "broker/session/front/device_access.hpp"
 #include "broker/session/front/forwarded_properties.hpp"
+#include "broker/session/front/mapped_devices.hpp"
 #include "broker/session/front/mount_point.hpp"
 #include "broker/session/front/report_gaps.hpp"
 
@@ -88,6 +89,8 @@ bool Inbound::on_publish(Connection& c, const mqtt::Frame& frame) {
   topic_ = classify_topic(context_.settings, topic, c.client_id, c.peer.own_bridge);
   if (topic_.kind == TopicKind::forbidden && !topic_.owner.empty())
     topic_ = classify_for_owner(context_.settings, c, topic, topic_);
+  if (context_.settings.fleet.result_topics && topic_.kind == TopicKind::ordinary)
+    topic_ = classify_result(context_.settings, c, topic);
 }
 
 bool Inbound::decode(Connection& c, const mqtt::Frame& frame, mqtt::Publish& p) {

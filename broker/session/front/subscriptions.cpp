@@ -268,6 +268,7 @@ void Subscriptions::send_suback(Connection& c, const hop::Subscribed& subscribed
   write_suback(c, subscribed.packet_id, subscribed.codes);
   disconnector_.disconnect_if_too_large(c, before);
   context_.send_control_packet(c);
+  context_.offer_mapped_commands(c);
 }
 
 // ---- UNSUBSCRIBE -------------------------------------------------------------------------------

@@ -29,6 +29,7 @@
 #include "broker/session/hop/hops_of_failover.hpp"
 #include "broker/session/hop/hops_of_gateways.hpp"
 #include "broker/session/hop/hops_of_groups.hpp"
+#include "broker/session/hop/hops_of_mappings.hpp"
 #include "broker/session/hop/hops_of_nodes.hpp"
 #include "broker/session/hop/hops_of_retained.hpp"
 #include "broker/session/hop/hops_of_rights.hpp"
@@ -51,7 +52,9 @@ using HopKinds = std::variant<
     hop::RetainedCleared, hop::RetainedHeard, hop::PublishLive, hop::LentQuery, hop::LentFound,
     hop::Enqueue, hop::RetainedStore, hop::RetainedStored, hop::Resume, hop::Resumed,
     hop::ReleasePending, hop::DetachAgain, hop::GatewayAttach, hop::GatewayDetach,
-    hop::GatewayDropped, hop::CommandRequest, hop::CommandCopy, hop::UnreadableReply>;
+    hop::GatewayDropped, hop::CommandRequest, hop::CommandCopy, hop::UnreadableReply,
+    hop::RecipientQuery, hop::RecipientCheck, hop::RecipientAnswer, hop::MappedCommand,
+    hop::RecipientReady>;
 
 // One of them: a std::variant whose copying, moving and ending is compiled in hop.cpp alone. In
 // each file that holds hops the compiler took three seconds for it.

@@ -37,6 +37,9 @@ struct IsLedHere {
   bool operator()(const hop::CommandReply& h) const { return leads_client(h.device); }
   bool operator()(const hop::CommandRequest& h) const { return leads_client(h.device); }
   bool operator()(const hop::UnreadableReply& h) const { return leads_client(h.device); }
+  bool operator()(const hop::RecipientReady& h) const { return leads_client(h.client_id); }
+  bool operator()(const hop::RecipientQuery& h) const { return leads_client(h.client_id()); }
+  bool operator()(const hop::RecipientAnswer& h) const { return leads_client(h.device); }
   bool operator()(const hop::GatewayAttach& h) const { return leads_client(h.device); }
   bool operator()(const hop::GatewayDetach& h) const { return leads_client(h.device); }
   bool operator()(const hop::Subscribe& h) const {

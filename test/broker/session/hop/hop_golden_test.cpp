@@ -16,19 +16,24 @@ namespace naru::broker::hop_golden_test {
 TEST_CASE("B54: every hop has its golden bytes, on which nodes of two releases agree",
           "[hop][golden]") {
   static constexpr const char* names[] = {
-      "attach",          "detach",           "subscribe",      "unsubscribe",     "publish_to",
-      "queue_ack",       "receive",          "release",        "stream_append",   "retained_put",
-      "retained_query",  "command_offer",    "command_acked",  "command_reply",   "attached",
-      "evict",           "subscribed",       "unsubscribed",   "queue_deliver",   "queue_release",
-      "received",        "completed",        "committed",      "retained_found",  "command_deliver",
-      "origin_forget",   "route_fence",      "fence_passed",   "group_member",    "group_joined",
-      "group_lend",      "group_answer",     "group_taken",    "publish_later",   "refused",
-      "retained_rest",   "forward",          "routes_added",   "present",         "retained_copy",
-      "retained_walk",   "retained_walked",  "filters_query",  "filters_found",   "origins_ask",
-      "origins_forget",  "retained_cleared", "retained_heard", "publish_live",    "lent_query",
-      "lent_found",      "enqueue",          "retained_store", "retained_stored", "resume",
-      "resumed",         "release_pending",  "detach_again",   "gateway_attach",  "gateway_detach",
-      "gateway_dropped", "command_request",  "command_copy",   "unreadable_reply"};
+      "attach",          "detach",          "subscribe",        "unsubscribe",
+      "publish_to",      "queue_ack",       "receive",          "release",
+      "stream_append",   "retained_put",    "retained_query",   "command_offer",
+      "command_acked",   "command_reply",   "attached",         "evict",
+      "subscribed",      "unsubscribed",    "queue_deliver",    "queue_release",
+      "received",        "completed",       "committed",        "retained_found",
+      "command_deliver", "origin_forget",   "route_fence",      "fence_passed",
+      "group_member",    "group_joined",    "group_lend",       "group_answer",
+      "group_taken",     "publish_later",   "refused",          "retained_rest",
+      "forward",         "routes_added",    "present",          "retained_copy",
+      "retained_walk",   "retained_walked", "filters_query",    "filters_found",
+      "origins_ask",     "origins_forget",  "retained_cleared", "retained_heard",
+      "publish_live",    "lent_query",      "lent_found",       "enqueue",
+      "retained_store",  "retained_stored", "resume",           "resumed",
+      "release_pending", "detach_again",    "gateway_attach",   "gateway_detach",
+      "gateway_dropped", "command_request", "command_copy",     "unreadable_reply",
+      "recipient_query", "recipient_check", "recipient_answer", "mapped_command",
+      "recipient_ready"};
   static_assert(std::size(names) == std::variant_size_v<HopKinds>,
                 "a new hop needs its golden bytes");
   test::Golden golden{NARU_HOP_GOLDEN_FILE};

@@ -63,6 +63,11 @@ inline std::vector<broker::Hop> sample_cluster_hops() {
       hop::CommandRequest{connection, "door", hop::CommandRequest::Scope::pending, "c1", "7"},
       hop::CommandCopy{connection, "door", "7", carried},
       hop::UnreadableReply{"door", "c1", "no state"},
+      hop::RecipientQuery{"plug", "c1", "z/plug/set", "z", 2},
+      hop::RecipientCheck{connection, {"plug", "c1", "z/plug/set", "z", 2}, true},
+      hop::RecipientAnswer{"plug", "c1", connection, "offline"},
+      hop::MappedCommand{connection, carried},
+      hop::RecipientReady{"plug"},
   };
 }
 
