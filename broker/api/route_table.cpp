@@ -33,6 +33,7 @@
 #include "broker/api/time_limit.hpp"
 #include "broker/api/topics/topic_routes.hpp"
 #include "broker/session/leader/record_set.hpp"
+#include "storage/base/features_5.hpp"
 
 namespace naru::broker {
 namespace {
@@ -352,6 +353,17 @@ constexpr auto rows = std::to_array<RouteRow>({
    "if_version", {.key = record_set, .feature = needs_of_definition<>}},
   {"DELETE", "v1/acl/{name}", delete_definition, Role::admin,
    {"deleteAclEntry", "Delete an ACL entry", "Deleted"}, "", {.key = record_set}},
+  {"GET", "v1/mappings", list_definitions, Role::admin,
+   {"listMappings", "List the mappings that were defined through the API", "Mappings"},
+   "limit after", {.key = record_set}},
+  {"GET", "v1/mappings/{name}", get_definition, Role::admin,
+   {"getMapping", "Show a mapping that was defined through the API", "Mapping"},
+   "with_version", {.key = record_set}},
+  {"PUT", "v1/mappings/{name}", put_definition, Role::admin,
+   {"putMapping", "Create or replace a mapping", "Mapping", "MappingRequest", "200 201"},
+   "if_version", {.key = record_set, .feature = needs<feature::mapped_commands>}},
+  {"DELETE", "v1/mappings/{name}", delete_definition, Role::admin,
+   {"deleteMapping", "Delete a mapping", "Deleted"}, "", {.key = record_set}},
   {"POST", "v1/config/reload", reload_configuration, Role::admin,
    {"reloadConfiguration", "Reload this node's configuration files", "Reloaded"}, "",
    {.effect = Effect::one_node}},

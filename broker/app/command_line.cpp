@@ -15,6 +15,7 @@
 #include "broker/config/api_config.hpp"
 #include "broker/config/builtin_streams.hpp"
 #include "broker/config/config_notices.hpp"
+#include "broker/config/embedded_configuration.hpp"
 #include "broker/config/path_notice.hpp"
 #include "storage/base/build_name.hpp"
 #include "storage/base/limits.hpp"
@@ -23,22 +24,6 @@
 namespace naru::broker {
 
 namespace {
-
-// What a node does that nobody configured: it listens to this machine alone and keeps telemetry.
-constexpr std::string_view embedded_configuration = R"(
-stream telemetry
-retention 48h
-
-rule telemetry
-from vehicles/+/telemetry
-to telemetry
-key ${topic[1]}
-
-rule last-state
-from vehicles/+/telemetry
-to $state
-key ${topic[1]}
-)";
 
 struct Arguments {
   std::string file, data, port_file, api_socket, api_listen, behaviour;
@@ -108,10 +93,6 @@ std::string listener_line(const std::string& text) {
     address = address.substr(1, address.size() - 2);
   }
   return "listener " + port + ' ' + address + '\n';
-}
-
-bool is_loopback(std::string_view address) {
-  return address == "127.0.0.1" || address == "::1" || address == "localhost";
 }
 
 void print_problems(const std::vector<Problem>& problems) {

@@ -211,7 +211,8 @@ std::optional<std::uint16_t> parse_port(std::string_view word) {
 
 std::string fault_of_text(std::string_view key, std::string_view text) {
   if (key == "rule" || key == "stream" || key == "sink" || key == "source" || key == "cluster" ||
-      key == "alert" || key == "trip" || key == "zone") {
+      key == "alert" || key == "trip" || key == "zone" || key == "mapping" ||
+      key == "command_grant") {
     return is_config_name(text) ? "" : "this needs a name of letters, digits, '_', '-' and '.'";
   }
   if (key == "command_prefix") return fault_of_prefix(text);
@@ -281,6 +282,7 @@ std::vector<ConfigFault> complete(Config& config) {
   if (config.streams.size() > limits::streams) add("", "there are too many streams");
   add_all(faults_between(config.rules, config.streams));
   add_all(faults_of_alerting(config));
+  add_all(faults_of_commands(config));
   Config readable = config;  // The API's definitions have a say in the final names.
   add_alert_streams(readable);
   add_all(faults_between(config.sinks, readable.streams));
@@ -311,6 +313,8 @@ std::string dump(const Config& config) {
   dump_sections(out, "zone", config.zones, zone_options());
   dump_sections(out, "alert", config.alerts, alert_options());
   dump_sections(out, "trip", config.trips, trip_options());
+  dump_sections(out, "command_grant", config.command_grants, command_grant_options());
+  dump_sections(out, "mapping", config.mappings, mapping_options());
   for (const auto& one : config.sinks) {
     out.append("\nsink ").append(kind_of(one).name).append(" ").append(one.name).append("\n");
     dump_options(out, one, kind_of(one).options);
@@ -326,8 +330,8 @@ std::string reference_page() {
       "Start the broker with `narud -c FILE`. The file uses mosquitto.conf syntax: one `key value` "
       "per line, and `#` at the start of a line for a comment. It can be UTF-8 or UTF-16, with any "
       "line endings.\n\n"
-      "`listener`, `stream`, `rule`, `alert`, `trip`, `zone`, `sink`, `source`, "
-      "`connection` and `cluster` each start a "
+      "`listener`, `stream`, `rule`, `alert`, `trip`, `zone`, `command_grant`, `mapping`, `sink`, "
+      "`source`, `connection` and `cluster` each start a "
       "section, which ends at the next one. A key that does not belong to the current section is "
       "global. As in mosquitto, the key of a listener or a bridge that stands in the other kind of "
       "section applies to the last one above it. `include_dir DIRECTORY` reads the directory's "
@@ -349,6 +353,8 @@ std::string reference_page() {
   page.append_table("alert NAME", alert_options(), true);
   page.append_table("trip NAME", trip_options(), true);
   page.append_table("zone NAME", zone_options(), true);
+  page.append_table("command_grant NAME", command_grant_options(), true);
+  page.append_table("mapping NAME", mapping_options(), true);
   for (const SinkKindRow& kind : sink_kinds()) {
     page.append_table("sink " + std::string{kind.name} + " NAME", kind.options, true);
   }
@@ -398,15 +404,18 @@ std::string home_of_key(std::string_view key) {
   if (find_option(alert_options(), key) != nullptr) return "alert NAME";
   if (find_option(trip_options(), key) != nullptr) return "trip NAME";
   if (find_option(zone_options(), key) != nullptr) return "zone NAME";
-  return find_option(source_options(), key) != nullptr ? "source kafka NAME" : "";
+  if (find_option(source_options(), key) != nullptr) return "source kafka NAME";
+  if (find_option(mapping_options(), key) != nullptr) return "mapping NAME";
+  return find_option(command_grant_options(), key) != nullptr ? "command_grant NAME" : "";
 }
 
 std::vector<std::string_view> known_keys() {
   // Opened by the reader of files itself, not by a row.
-  std::vector<std::string_view> keys = {
-      "listener",   "connection",    "rule",         "stream",      "sink",   "source",
-      "cluster",    "port",          "bind_address", "include_dir", "plugin", "plugin_load",
-      "plugin_use", "global_plugin", "alert",        "trip",        "zone"};
+  std::vector<std::string_view> keys = {"listener",     "connection",    "rule",    "stream",
+                                        "sink",         "source",        "cluster", "port",
+                                        "bind_address", "include_dir",   "plugin",  "plugin_load",
+                                        "plugin_use",   "global_plugin", "alert",   "trip",
+                                        "zone",         "command_grant", "mapping"};
   for (const auto& row : global_options()) keys.push_back(row.spec.key);
   for (const auto& row : listener_options()) keys.push_back(row.spec.key);
   for (const auto& row : rule_options()) keys.push_back(row.spec.key);
@@ -420,6 +429,8 @@ std::vector<std::string_view> known_keys() {
   for (const auto& row : alert_options()) keys.push_back(row.spec.key);
   for (const auto& row : trip_options()) keys.push_back(row.spec.key);
   for (const auto& row : zone_options()) keys.push_back(row.spec.key);
+  for (const auto& row : command_grant_options()) keys.push_back(row.spec.key);
+  for (const auto& row : mapping_options()) keys.push_back(row.spec.key);
   for (const auto& row : foreign_keys) {
     for (std::string_view rest = row.keys; !rest.empty();) keys.push_back(take_word(rest));
   }

@@ -15,6 +15,7 @@
 #include "broker/config/alert_config.hpp"
 #include "broker/config/bridge_config.hpp"
 #include "broker/config/cluster_config.hpp"
+#include "broker/config/command_config.hpp"
 #include "broker/config/delivery_config.hpp"
 #include "broker/config/fleet_config.hpp"
 #include "broker/config/limit_config.hpp"
@@ -50,7 +51,13 @@ enum class LogType : std::uint8_t {
   all
 };
 
-struct Config : AccessConfig, LimitConfig, FleetConfig, DeliveryConfig, SinkGrants, AlertingConfig {
+struct Config : AccessConfig,
+                LimitConfig,
+                FleetConfig,
+                DeliveryConfig,
+                SinkGrants,
+                AlertingConfig,
+                CommandConfig {
   Profile profile = Profile::server;  // Its values are filled in already.
   std::vector<ListenerConfig> listeners;
   bool per_listener_settings = false;  // own_options() are each listener's own.

@@ -91,6 +91,10 @@ bool ConfigReader::open_section(const Line& line) {
     open_named(line, Section::trip, config().trips, trip_options());
   } else if (line.key == "zone") {
     open_named(line, Section::zone, config().zones, zone_options());
+  } else if (line.key == "command_grant") {
+    open_named(line, Section::command_grant, config().command_grants, command_grant_options());
+  } else if (line.key == "mapping") {
+    open_named(line, Section::mapping, config().mappings, mapping_options());
   } else if (line.key == "connection") {
     open_named(line, Section::bridge, config().bridges, bridge_options());
     config().bridges.back().places.by_key["connection"] = line.place;
@@ -253,7 +257,7 @@ bool ConfigReader::set(const Line& line, Target& target, const Rows& rows,
     if constexpr (tells_columns) {
       const auto fault = fault_in_text(target, line.key, *text);
       if (fault) error(line.place, at_column(line.key, line.place, *fault));
-    } else {
+    } else if constexpr (!std::is_same_v<Target, MappingConfig>) {  // Its topic is no bridge's.
       const std::string fault = fault_of_text(line.key, *text);
       if (!fault.empty()) error(line.place, key + " " + in_quotes(*text) + ": " + fault);
     }
@@ -317,6 +321,10 @@ bool ConfigReader::set_in_section(const Line& line, OpenSection& section) {
       return set_in_named(line, config().alerts[index], alert_options(), section);
     case Section::trip: return set_in_named(line, config().trips[index], trip_options(), section);
     case Section::zone: return set_in_named(line, config().zones[index], zone_options(), section);
+    case Section::command_grant:
+      return set_in_named(line, config().command_grants[index], command_grant_options(), section);
+    case Section::mapping:
+      return set_in_named(line, config().mappings[index], mapping_options(), section);
     case Section::unknown_kind: return false;
   }
   return false;

@@ -44,6 +44,8 @@ class ConfigReader {
     alert,
     trip,
     zone,
+    command_grant,
+    mapping,
     unknown_kind,  // Of a sink or source that we do not have: its keys say nothing.
   };
 

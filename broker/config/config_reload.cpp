@@ -93,6 +93,7 @@ Config merge_reloadable(const Config& in_force, const Config& wanted,
   next.command_signing_key = wanted.command_signing_key;
   merge_pipeline(next, wanted, notices);
   static_cast<AlertingConfig&>(next) = wanted;
+  static_cast<CommandConfig&>(next) = wanted;
   if (next.bridges != wanted.bridges) {
     notices.push_back("bridges have changed: restart narud to apply them");
   }

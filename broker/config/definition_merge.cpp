@@ -8,6 +8,7 @@
 #include "broker/config/alert_streams.hpp"
 #include "broker/config/builtin_streams.hpp"
 #include "broker/config/definitions.hpp"
+#include "broker/fleet/mapping/mapping.hpp"
 #include "broker/rules/rule.hpp"
 #include "storage/base/limits.hpp"
 
@@ -115,6 +116,18 @@ class DefinitionMerger {
     config_.sinks.push_back(std::move(outline->refusal.empty() ? *sink : *outline));
   }
 
+  void add_mapping(const std::string& name, const Result<MappingConfig>& mapping) {
+    constexpr BytesView kind = storage::mapping_kind;
+    if (std::ranges::count(config_.mappings, name, &MappingConfig::name) != 0)
+      return conflicts_.push_back(conflict_with_file(kind, name));
+    if (!mapping) return add_problem(kind, name, {Errc::invalid, mapping.error().text});
+    if (const auto fault = find_mapping_fault(*mapping, config_))
+      return add_problem(kind, name, {Errc::invalid, fault->text});
+    if (config_.mappings.size() >= mappings_max)
+      add_excess(kind, name, "there are too many mappings");
+    config_.mappings.push_back(*mapping);
+  }
+
  private:
   void add_problem(BytesView kind, const std::string& name, Error error) {
     conflicts_.push_back(make_conflict(kind, name, std::move(error)));
@@ -151,6 +164,8 @@ Config with_definitions(Config config, const DefinitionSet& definitions,
   add_alert_definitions(config, definitions, conflicts);
   add_alert_streams(config, stream_use_of(definitions));
   for (const auto& [name, sink] : definitions.sinks()) merger.add_sink(name, sink.section);
+  for (const auto& [name, mapping] : definitions.mappings())
+    merger.add_mapping(name, mapping.section);
   if (!config.rules.empty()) add_dead_letters(config.streams);
   return config;
 }

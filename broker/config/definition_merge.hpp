@@ -16,6 +16,7 @@ namespace naru::broker {
 //   stream        keeps all its records, as does a stream that a rule needs and nothing defines
 //   sink          has its `refusal`, and keeps its position
 //   alert, trip   has its `problem`, and its open alerts or trips stay open
+//   mapping       is left out, so its commands stay queued
 //
 // The zones of the result are only those of the file; DefinitionSet::zones() has all.
 Config with_definitions(Config config, const DefinitionSet& definitions,

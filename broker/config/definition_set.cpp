@@ -22,6 +22,8 @@ bool DefinitionSet::define(BytesView kind, const Bytes& name, BytesView json) {
     set(alerts_, parse_alert_definition);
   } else if (kind == storage::trip_kind) {
     set(trips_, parse_trip_definition);
+  } else if (kind == storage::mapping_kind) {
+    set(mappings_, parse_mapping_definition);
   } else if (kind == storage::zone_kind) {
     zones_.define(name, json);
   } else {

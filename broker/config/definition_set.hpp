@@ -1,7 +1,8 @@
 // broker/config/definition_set.hpp
 //
-// DefinitionSet has the streams, rules, sinks, alerts, trips and zones that were defined through
-// the API. Each is parsed once, when it changes. with_definitions() adds them to a configuration.
+// DefinitionSet has the streams, rules, sinks, alerts, trips, zones and mappings that were defined
+// through the API. Each is parsed once, when it changes. with_definitions() adds them to a
+// configuration.
 //
 // Reads no file but the time zone database. A value; a copy takes constant time.
 #pragma once
@@ -36,6 +37,7 @@ class DefinitionSet {
   const ByName<DefinedOptions>& sinks() const { return sinks_; }
   const ByName<AlertConfig>& alerts() const { return alerts_; }
   const ByName<TripConfig>& trips() const { return trips_; }
+  const ByName<MappingConfig>& mappings() const { return mappings_; }
   const ZoneCatalog& zones() const { return zones_; }
 
  private:
@@ -44,6 +46,7 @@ class DefinitionSet {
   ByName<DefinedOptions> sinks_;
   ByName<AlertConfig> alerts_;
   ByName<TripConfig> trips_;
+  ByName<MappingConfig> mappings_;
   ZoneCatalog zones_;
   SnapshotMap<Bytes, Bytes> failed_rules_;  // Their JSON, by name.
 };

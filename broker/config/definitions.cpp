@@ -155,6 +155,10 @@ Result<TripConfig> parse_trip_definition(const std::string& name, BytesView json
   return trip;
 }
 
+Result<MappingConfig> parse_mapping_definition(const std::string& name, BytesView json) {
+  return parse_section(name, json, mapping_options());
+}
+
 Result<std::string> parse_user_definition(const std::string& name, BytesView json) {
   auto fields = single_options_in(json, "password_hash");
   if (!fields) return fields.error();

@@ -21,6 +21,8 @@ Result<RuleConfig> parse_rule_definition(const std::string& name, BytesView json
 // These two do not check that zones exist.
 Result<AlertConfig> parse_alert_definition(const std::string& name, BytesView json);
 Result<TripConfig> parse_trip_definition(const std::string& name, BytesView json);
+// Checks only the names and the number of the options.
+Result<MappingConfig> parse_mapping_definition(const std::string& name, BytesView json);
 // Returns the line of a password file.
 Result<std::string> parse_user_definition(const std::string& name, BytesView json);
 Result<AclEntry> parse_acl_definition(const std::string& name, BytesView json);

@@ -69,6 +69,9 @@ struct ListenerConfig : AccessConfig, RareListenerOptions {
 const std::vector<OptionRow<ListenerConfig>>& listener_options();
 // Global keys that are a listener's own under per_listener_settings.
 const std::vector<OptionRow<ListenerConfig>>& own_options();
+inline bool is_loopback(std::string_view address) {
+  return address == "127.0.0.1" || address == "::1" || address == "localhost";
+}
 ListenerConfig default_listener();
 // Copies what makes its TLS context: files, versions, ciphers.
 void copy_tls(ListenerConfig& to, const ListenerConfig& from);

@@ -113,6 +113,12 @@ std::map<std::string, std::string> shared_setting_digests(const Config& config) 
   for (const SinkConfig& sink : config.sinks) {
     digests["sink " + sink.name] = section_digest(sink, kind_of(sink).options);
   }
+  for (const CommandGrantConfig& grant : config.command_grants) {
+    digests["command_grant " + grant.name] =
+        section_digest(grant, command_grant_options()) + setting_digest(grant.username);
+  }
+  for (const MappingConfig& mapping : config.mappings)
+    digests["mapping " + mapping.name] = section_digest(mapping, mapping_options());
   add_alerting(config, digests);
   add_access_files(config, digests);
   return digests;

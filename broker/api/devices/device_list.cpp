@@ -12,6 +12,7 @@
 #include "broker/api/devices/position_list.hpp"
 #include "broker/api/devices/tag_calls.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
+#include "broker/fleet/mapping/mapping.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "broker/text/take_until.hpp"
@@ -285,6 +286,10 @@ Json device_json(ShardCore& core, BytesView device) {
   json["queued"] = queue_depth(core, lane, device);
   json["position"] = position_json(lane.devices(), device, core.lanes().context().wall);
   json["tags"] = tags_json(decode_tags(lane.devices().find({DeviceRowKind::tags, device})).tags);
+  if (const MappingSet* const mappings = core.settings().fleet.mappings.get()) {
+    if (const auto names = mappings->names_of(device); !names.empty())
+      json["mapped_commands"] = names;
+  }
   return json;
 }
 

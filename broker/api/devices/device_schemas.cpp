@@ -64,6 +64,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::device_schem
     queued!int Messages in its queue
     position:Position?
     tags:{str} Its tags
+    mapped_commands:[str] The command names that its mappings list
     signals:{any} The reported values that the parameter `signals` names)"},
   {"Devices", "A page of devices", R"(
     devices![Device]

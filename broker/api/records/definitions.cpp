@@ -40,6 +40,7 @@ constexpr auto definition_kinds = std::to_array<DefinitionKind>({
     {"alerts", storage::alert_kind, "alert"},
     {"trips", storage::trip_kind, "trip"},
     {"zones", storage::zone_kind, "zone"},
+    {"mappings", storage::mapping_kind, "mapping"},
 });
 
 const DefinitionKind& kind_in(const HttpRequest& request) {
@@ -149,7 +150,7 @@ Answer change_definition(Call call, Bytes json) {
 
 }  // namespace
 
-// GET /v1/users, GET /v1/acl
+// GET /v1/users, GET /v1/acl, GET /v1/mappings
 Answer list_definitions(Call call) {
   const DefinitionKind& kind = kind_in(call.request);
   const auto to_json = [control = call.control, &kind](const RecordSet::Entry& entry) {

@@ -171,6 +171,7 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
       catalog->alert_set && !catalog->alert_set->alerts().empty();
   settings.fleet.are_definitions_confirmed = catalog->is_confirmed;
   settings.fleet.behaviour = config.behaviour_or_newest();
+  add_command_settings(config, settings.fleet);
   for (const StreamConfig& stream : config.streams) {
     settings.stream_keys[stream.name] = keys_per_lane(stream.keys_max);
   }

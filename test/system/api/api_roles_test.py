@@ -136,6 +136,10 @@ ROUTES_BY_ROLE = {
         POST /v1/cluster/upgrade
         POST /v1/config/reload
         DELETE /v1/devices/{device}
+        GET /v1/mappings
+        GET /v1/mappings/{name}
+        PUT /v1/mappings/{name}
+        DELETE /v1/mappings/{name}
         GET /v1/sink-options
         GET /v1/sinks/{sink}
         PUT /v1/sinks/{sink}

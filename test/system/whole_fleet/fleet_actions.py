@@ -39,6 +39,7 @@ def set_up(fleet):
     await_format(fleet.site.nodes)
     fleet.define("zones", "depot", geojson=DEPOT, margin_m=30)
     fleet.define("trips", "drive", begin="ignition = true")
+    fleet.define("mappings", "plugs", match=["plug*"], topic="cmnd/${device}")
     for name, options in ALERTS.items():
         fleet.define("alerts", name, **options)
     route = {"from": "vehicles/+/protobuf", "to": "$state", "time": "measured_at"}

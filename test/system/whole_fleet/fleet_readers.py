@@ -19,7 +19,7 @@ READERS = []
 NOT_READING = {
     "": "naru",
     "naru": "acl bench ca campaign cluster cmd config demo devices drain drill fleet import passwd "
-    "pub retained rule store stream token user alert trip zone",
+    "pub retained rule store stream token user alert trip zone mapping",
     "naru acl": "delete set",
     "naru alert": "ack delete set",
     "naru bench": "connect fan-in fan-out filters idle mixed offline pairs retained storm",
@@ -33,6 +33,7 @@ NOT_READING = {
     "naru devices": "erase import-tags",
     "naru drill": "sim",
     "naru lanes": "move",
+    "naru mapping": "delete set",
     "naru nodes": "delete",
     "naru retained": "clear",
     "naru rule": "delete disable enable set",
@@ -124,7 +125,7 @@ def tags(read, model):
 
 @reader
 def alert_definitions(read, model):
-    for kind in ("alert", "trip", "zone"):
+    for kind in ("alert", "trip", "zone", "mapping"):
         expected = sorted(model.definitions[f"{kind}s"])
         assert names(read.get(f"{kind}s")[f"{kind}s"]) == read.column(f"{kind} list") == expected
         assert read.json(f"{kind} show", expected[0])["name"] == expected[0]
@@ -298,7 +299,7 @@ def definitions(read, model):
     assert names(read.pages("records", "records/{}", "depots")) == sorted(defined["records/depots"])
     for name in defined["users"]:
         assert read.get("users/{}", name)["name"] == name
-    for collection in ("acl", "streams", "rules", "sinks", "alerts", "trips", "zones"):
+    for collection in ("acl", "streams", "rules", "sinks", "alerts", "trips", "zones", "mappings"):
         for name, body in defined[collection].items():
             assert body.items() <= read.get(collection + "/{}", name).items()
     for name, body in defined["records/depots"].items():

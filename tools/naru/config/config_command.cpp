@@ -116,6 +116,8 @@ Outcome run_dump(const Invocation& invocation, const std::string& file) {
   add_sections(table, "alert", values["alerts"], config.alerts);
   add_sections(table, "trip", values["trips"], config.trips);
   add_sections(table, "zone", values["zones"], config.zones);
+  add_sections(table, "command_grant", values["command_grants"], config.command_grants);
+  add_sections(table, "mapping", values["mappings"], config.mappings);
   add_sections(table, "sink", values["sinks"], config.sinks);
   add_sections(table, "source", values["sources"], config.sources);
   add_sections(table, "connection", values["connections"], config.bridges);

@@ -65,6 +65,8 @@ Json config_values(const broker::Config& config) {
   values["alerts"] = named_list(config.alerts, broker::alert_options());
   values["trips"] = named_list(config.trips, broker::trip_options());
   values["zones"] = named_list(config.zones, broker::zone_options());
+  values["command_grants"] = named_list(config.command_grants, broker::command_grant_options());
+  values["mappings"] = named_list(config.mappings, broker::mapping_options());
   for (const auto& one : config.sinks) {
     Json sink = named(one.name, one, broker::kind_of(one).options);
     sink["kind"] = broker::kind_of(one).name;

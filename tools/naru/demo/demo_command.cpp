@@ -52,6 +52,7 @@ void print_next_steps(const DemoSite& site, const std::string& token) {
       "naru cmd send --match 'car-*' blink --rate 5");
   print_indented("naru sub -p " + port + " -t 'vehicles/car-0001/#' -v");
   print_indented("naru pub -p " + port + R"( -q 1 -t vehicles/my-car/telemetry -m '{"speed":42}')");
+  print_indented("mosquitto_rr -p " + port + " -t '$commands/car-0002/send/honk' -e replies/me -n");
   begin_step("See the cars drive, and unlock one. This link logs you in");
   print_indented(site.api_url() + "/#/login?token=" + token);
   begin_step("Then see the zone, the alert and the trip on the map");

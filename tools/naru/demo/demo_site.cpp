@@ -1,5 +1,6 @@
 // tools/naru/demo/demo_site.cpp
 #include "tools/naru/demo/demo_site.hpp"
+#include "broker/config/embedded_configuration.hpp"
 
 #include <algorithm>
 #include <csignal>
@@ -89,7 +90,12 @@ Result<void> DemoSite::launch_broker() {
   const std::filesystem::path ports = data_ / "narud.ports";
   std::error_code error;
   std::filesystem::remove(ports, error);
+  const std::filesystem::path configuration = data_ / "demo.conf";
+  std::ofstream{configuration} << broker::embedded_configuration
+                               << "\ncommand_grant demo\nlocal true\nmatch car-*\n";
   const CommandLine words{*narud,
+                          "--config",
+                          configuration,
                           "--data",
                           data_,
                           "--listen",

@@ -1,7 +1,7 @@
 // tools/naru/manage/definition_commands.cpp
 //
-// `naru user`, `acl`, `alert`, `trip` and `zone`, and the subcommands of `naru rule`, `naru stream`
-// and `naru sinks` that define one.
+// `naru user`, `acl`, `alert`, `trip`, `zone` and `mapping`, and the subcommands of `naru rule`,
+// `naru stream` and `naru sinks` that define one.
 #include <map>
 #include <memory>
 
@@ -170,6 +170,15 @@ void print_problems(const Json& definitions) {
   }
 }
 
+// An option that may be repeated is a string or an array of strings.
+std::string names_cell(const Json& element, std::string_view path) {
+  std::string names;
+  for (const Json& each : find_member(element, path))
+    names +=
+        (names.empty() ? "" : ",") + (each.is_string() ? each.get<std::string>() : each.dump());
+  return names.empty() ? "-" : names;
+}
+
 Outcome list_definitions(ControlClient& broker, bool json, const DefinitionOptions& options) {
   const auto list = collect_pages(
       broker,
@@ -178,6 +187,11 @@ Outcome list_definitions(ControlClient& broker, bool json, const DefinitionOptio
   std::vector<Column> columns{{"NAME", "name"}};
   if (options.collection == "acl")
     columns.insert(columns.end(), {{"USER", "user"}, {"ACCESS", "access"}, {"TOPIC", "topic"}});
+  if (options.collection == "mappings") {
+    columns.insert(
+        columns.end(),
+        {{"MATCH", "match", names_cell}, {"COMMAND", "command", names_cell}, {"TOPIC", "topic"}});
+  }
   print_list(*list, columns, json);
   print_problems(*list);
   return ExitCode::done;
@@ -280,6 +294,28 @@ void add_acl_command(CLI::App& app, Invocation& invocation) {
   entries.add("delete", "Delete an ACL entry", "acl delete backend", delete_definition);
 }
 
+void add_mapping_command(CLI::App& app, Invocation& invocation) {
+  CLI::App& group = add_command_group(
+      app, "mapping", "Map commands to the topics of devices such as Tasmota", "mapping list");
+  const DefinitionCommands mappings = commands_under(group, invocation, "mappings", "mapping");
+  mappings.add_set("Create or replace a mapping on all nodes",
+                   "mapping set plugs --match 'plug*' --topic 'cmnd/${device}/${command.name}'",
+                   {{"match", "Pattern of device ids; may be repeated", true, true},
+                    {"command", "Command name; may be repeated (default: all)", false, true},
+                    {"topic", "Template of the topic", true},
+                    {"payload", "Template of the payload (default: the command's payload)"},
+                    {"result", "Topic filter of the result, such as 'stat/${device}/RESULT'"},
+                    {"succeeded_when", "Condition on the result for success"},
+                    {"failed_when", "Condition on the result for failure"},
+                    {"via", "User and client id of the program that serves the devices"}});
+  mappings.add("list", "List the mappings that were defined through the API", "mapping list",
+               list_definitions);
+  mappings.add("show", "Show a mapping that was defined through the API", "mapping show plugs",
+               show_definition);
+  mappings.add("delete", "Delete a mapping that was defined through the API",
+               "mapping delete plugs", delete_definition);
+}
+
 void add_sink_definitions(CLI::App& group, Invocation& invocation) {
   const DefinitionCommands sinks = commands_under(group, invocation, "sinks", "sink");
   sinks.options->find_loss = loss_of_sink_change;
@@ -366,6 +402,7 @@ void add_definition_commands(CLI::App& app, Invocation& invocation) {
   add_alert_command(app, invocation);
   add_trip_command(app, invocation);
   add_zone_command(app, invocation);
+  add_mapping_command(app, invocation);
   add_sink_definitions(*app.get_subcommand("sinks"), invocation);
 
   const DefinitionCommands rules =
