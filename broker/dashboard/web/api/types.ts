@@ -64,6 +64,7 @@ export interface Device {
   queued: number;
   position: Position | null;
   tags?: Tags;
+  mapped_commands?: string[];
   signals?: JsonObject;
 }
 

@@ -76,7 +76,7 @@ function Details({ device, state }: { device: Device; state: DeviceState }) {
       </div>
       <div class="columns device">
         <Location device={device} range={trip || range} />
-        <DeviceCommands id={device.id} />
+        <DeviceCommands id={device.id} usual={device.mapped_commands} />
       </div>
       <div class="columns activity">
         <Trips id={device.id} range={range} chosen={trip} choose={setTrip} />

@@ -102,12 +102,12 @@ function Timeline(props: { command: Command; hasMoved: boolean; cancel: () => vo
   );
 }
 
-function SendForm(props: { id: string; history?: History; onSent: () => void }) {
-  const { history } = props;
+function SendForm(props: { id: string; usual?: string[]; history?: History; onSent: () => void }) {
+  const { history, usual = USUAL_NAMES } = props;
   const draft = useCommandDraft("60", history?.models);
   const action = useAction();
   // Nothing is suggested before the guards of earlier commands are known.
-  const used = new Set([...USUAL_NAMES, ...(history?.shown ?? []).map(({ name }) => name)]);
+  const used = new Set([...usual, ...(history?.shown ?? []).map(({ name }) => name)]);
   const names = history ? (session.value?.commands ?? [...used].slice(0, 8)) : [];
   // After an error the command may have been stored, so the same input keeps its id.
   const [attempt, setAttempt] = useRemembered("attempt", { input: "", id: "" });
@@ -205,7 +205,8 @@ async function loadCommands(id: string, known?: History): Promise<History> {
   return { shown, models };
 }
 
-export function DeviceCommands({ id }: { id: string }): VNode {
+/** `usual` has the names to offer before any command was sent. */
+export function DeviceCommands({ id, usual }: { id: string; usual?: string[] }): VNode {
   const commands = usePoll<History>(
     id,
     (_read, known) => loadCommands(id, known),
@@ -219,7 +220,9 @@ export function DeviceCommands({ id }: { id: string }): VNode {
     );
   return (
     <Card title="Commands" flush>
-      {may("sendCommand") && <SendForm id={id} history={commands.data} onSent={commands.reload} />}
+      {may("sendCommand") && (
+        <SendForm id={id} usual={usual} history={commands.data} onSent={commands.reload} />
+      )}
       <Failure error={action.error} />
       <When of={commands}>
         {({ shown: list }) =>
