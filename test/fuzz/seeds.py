@@ -257,9 +257,16 @@ SEEDS = {
                          b"\n".join(b'{"lat":%d,"ts":17e8}\n{"lon":3}' % n for n in range(6))],
                 "thin_signal"),
     "http": (http, "check_command_id"),
+    "mapping": (lambda: [b'a/${device}/${command.payload.to}\n{"a":"<${command.payload.to}>",'
+                         b'"b":${command.payload}}\nresult.to = command.payload.to\n{"to":"x"}'],
+                "append_plain"),
     "mqtt": (mqtt, "check_will_properties"),
     "protobuf": (protobuf, "append_json_text"),
     "provisioning": (provisioning, "parse_certificate"),
+    "published_command": (
+        lambda: [b"$commands/car/send/unlock\nON",
+                 b'$commands/car/send\n{"name":"unlock","id":"a","group":"doors","expires_s":9,'
+                 b'"guard":{"condition":"speed = 0","max_age_s":5}}'], "lifetime_left"),
     "replication": (replication, "read_beat"),
     "rule": (rule, "iso_time"),
     "saved_file": (lambda: [*saved_file(), *tag_sheets()], "choose_notations"),
