@@ -82,6 +82,7 @@ ClusterSimulation::ClusterSimulation(SimOptions options) : options_(options), rn
     member.options.shards = static_cast<std::uint16_t>(1 + rng_.below(2));
     if (stores_telemetry_) member.options.rules = telemetry_rules();
     if (has_devices(options.seed)) turn_devices_on(member.options);
+    if (has_mappings(options.seed)) turn_mappings_on(member.options);
     member.options.settings.planted = options.planted;
     member.options.settings.clears_kept = 2'000;
     if (options.seed % 3 == 0) member.options.settings.beat_ms = 100;
@@ -108,6 +109,7 @@ ClusterSimulation::ClusterSimulation(SimOptions options) : options_(options), rn
   if (commands == 0) return;
   const SimDevice::Faults faults{weather_.cut, weather_.leave, weather_.partial};
   commands_ = std::make_unique<CommandLoad>(commands, faults, true, rng_.fork());
+  if (has_mappings(options.seed)) commands_->use_mappings(faults);
   if (options.is_replicated) commands_->expect_failovers();
 }
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "broker/fleet/mapping/mapping.hpp"
+#include "broker/session/command/command_grant.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/crc32c.hpp"
 
@@ -29,6 +31,10 @@ constexpr std::array device_rows = {
   DeviceManner{"brief",      true,  Version::v5,     Qos::at_least_once,  Qos::at_least_once,  CommandState::succeeded, 3},
   DeviceManner{"forgetful",  true,  Version::v5,     Qos::at_least_once,  Qos::exactly_once,   CommandState::rejected, 0xffffffff, 20, true, 0.3},
 };
+constexpr std::array mapped_device_rows = {
+  DeviceManner{"plug",       false, Version::v3_1_1, Qos::at_most_once,   Qos::at_least_once,  CommandState::succeeded, 0, 20, false, 0, true},
+  DeviceManner{"plug-kept",  true,  Version::v5,     Qos::at_least_once,  Qos::at_least_once,  CommandState::succeeded, 0xffffffff, 20, true, 0, true},
+};
 // clang-format on
 
 StoreMillis in_store_time(WallMillis wall) {
@@ -50,6 +56,24 @@ std::uint64_t sum_of(const broker::CommandRow& row) {
 
 }  // namespace
 
+void turn_mappings_on(SimNodeOptions& options) {
+  const broker::MappingText text{"plugs",
+                                 {"plug*"},
+                                 {},
+                                 "plugs/${device}/commands/${command.id}",
+                                 {},
+                                 "plugs/${device}/commands/+/reply",
+                                 "result = command.id"};
+  broker::FleetSettings& fleet = options.settings.fleet;
+  fleet.mappings = std::make_shared<const broker::MappingSet>(
+      std::vector{broker::Mapping::compile(text).value()});
+  fleet.result_topics =
+      std::make_shared<const std::vector<broker::ResultTopic>>(fleet.mappings->result_topics());
+  broker::CommandGrants grants;
+  grants.grants.push_back({"app", {}, {}, {}});
+  fleet.command_grants = std::make_shared<const broker::CommandGrants>(std::move(grants));
+}
+
 CommandLoad::Broker CommandLoad::only(SimNode* node) {
   if (node == nullptr) return {{}, [](LaneId) { return nullptr; }};
   return {{node}, [node](LaneId) { return node; }};
@@ -58,12 +82,19 @@ CommandLoad::Broker CommandLoad::only(SimNode* node) {
 CommandLoad::CommandLoad(double rate, SimDevice::Faults faults, bool several_nodes, Rng rng)
     : rate_(rate), rng_(rng) {
   seen_.several_nodes = several_nodes;
-  for (const DeviceManner& manner : device_rows) {
-    const auto number = static_cast<std::uint32_t>(devices_.size() + 1);
-    devices_.push_back(
-        std::make_unique<SimDevice>(manner, number, faults, seen_, history_, rng_.fork()));
-  }
-  waiting_.resize(devices_.size());
+  for (const DeviceManner& manner : device_rows) add_device(manner, faults);
+}
+
+void CommandLoad::add_device(const DeviceManner& manner, SimDevice::Faults faults) {
+  const auto number = static_cast<std::uint32_t>(devices_.size() + 1);
+  devices_.push_back(
+      std::make_unique<SimDevice>(manner, number, faults, seen_, history_, rng_.fork()));
+  waiting_.push_back(false);
+}
+
+void CommandLoad::use_mappings(SimDevice::Faults faults) {
+  for (const DeviceManner& manner : mapped_device_rows) add_device(manner, faults);
+  has_mqtt_sender_ = true;
 }
 
 void CommandLoad::add(CommandEvent event, const Command& command, Instant now, CommandRecord more) {
@@ -89,6 +120,7 @@ void CommandLoad::operate(const Broker& broker, Instant now) {
     Command command;
     command.id = "c" + std::to_string(commands_.size() + 1);
     command.device = rng_.chance(0.2) ? 0 : rng_.below(devices_.size());
+    if (devices_[command.device]->is_mapped()) add(CommandEvent::mapped, command, now);
     commands_.push_back(std::move(command));
     SimNode* const home = home_of(broker, commands_.size() - 1);
     if (home != nullptr) send(*home, commands_.size() - 1, now);
@@ -116,6 +148,8 @@ void CommandLoad::send(SimNode& home, std::size_t which, Instant now) {
   const std::uint64_t lasts = 1 + rng_.below(expiries_ms[rng_.below(expiries_ms.size())]);
   wanted.expires_at = home.store_time(now) + lasts;
   wanted.expires_wall = SimNode::wall_now(now) + static_cast<WallMillis>(lasts);
+  if (has_mqtt_sender_ && which % 3 == 0)
+    wanted.sender = {"mqtt:app", "a", true, 0, 0, {{"app", "app", "app", "replies/app"}}};
   add(CommandEvent::asked, command, now);
   if (row_of(home, device, command.id) != nullptr) {
     command.promised = true;
@@ -166,7 +200,7 @@ void CommandLoad::read(const Broker& broker, std::size_t which, Instant now) {
   }
   if (command.steps.size() != row->steps.size()) {
     command.steps = row->steps;
-    device.sums()[command.id] = sum_of(*row);
+    device.sums()[command.id] = device.is_mapped() ? crc32c(row->payload) : sum_of(*row);
   }
   if (!command.open || command.promised) return;
   // An answer that came sooner than the command itself: the interface waits for it.

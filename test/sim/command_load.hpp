@@ -17,6 +17,11 @@
 
 namespace naru::test {
 
+// Mappings and commands of MQTT senders need the newest format, which a fifth of the seeds lack.
+inline bool has_mappings(std::uint64_t seed) { return seed % 3 == 1 && seed % 5 != 0; }
+// Adds the mapping of the devices plug*, and the grant of the sender.
+void turn_mappings_on(SimNodeOptions& options);
+
 class CommandLoad {
  public:
   // The nodes that run, and who has the ledger of a lane; nullptr: nobody who can be asked.
@@ -29,6 +34,8 @@ class CommandLoad {
   // rate: how often there is a new command, per step.
   CommandLoad(double rate, SimDevice::Faults faults, bool several_nodes, Rng rng);
 
+  // Adds mapped devices, and lets an MQTT user send some commands. See turn_mappings_on().
+  void use_mappings(SimDevice::Faults faults);
   // A failed request may then be committed all the same, and each replica has its own clock.
   void expect_failovers() { seen_.is_replicated = true; }
   // What operator and devices do between two turns of the broker.
@@ -66,6 +73,7 @@ class CommandLoad {
     const SimNode* node = nullptr;
   };
 
+  void add_device(const DeviceManner& manner, SimDevice::Faults faults);
   SimNode* home_of(const Broker& broker, std::size_t which) const;
   void operate(const Broker& broker, Instant now);
   void send(SimNode& home, std::size_t which, Instant now);
@@ -82,7 +90,7 @@ class CommandLoad {
   std::map<std::uint64_t, Asked> asked_;  // By request.
   std::size_t first_open_ = 0;
   std::uint64_t requests_ = 0;
-  bool calm_ = false;
+  bool calm_ = false, has_mqtt_sender_ = false;
   std::vector<bool> waiting_;  // By device: it was said that it waits.
 };
 

@@ -12,7 +12,6 @@ using ClosedBy = ModelClient::ClosedBy;
 namespace {
 
 constexpr LinkId first_link = LinkId{1} << 40;  // Links of the crowd count from 1.
-constexpr std::string_view topic_start = "vehicles/";
 constexpr std::string_view topic_middle = "/commands/";
 
 ModelOptions options_of(const DeviceManner& manner, std::uint32_t number) {
@@ -30,7 +29,7 @@ ModelOptions options_of(const DeviceManner& manner, std::uint32_t number) {
 // Of its topic: vehicles/DEVICE/commands/ID. Empty: it is none.
 std::string command_of(std::string_view topic) {
   const std::size_t middle = topic.find(topic_middle);
-  if (!topic.starts_with(topic_start) || middle == std::string_view::npos) return {};
+  if (middle == std::string_view::npos) return {};
   return std::string(topic.substr(middle + topic_middle.size()));
 }
 
@@ -51,6 +50,10 @@ void SimDevice::add(CommandEvent event, const std::string& command, Instant now,
   more.event = event;
   more.command = command;
   commands_.push_back(std::move(more));
+}
+
+std::string SimDevice::topic_of(std::string_view command) const {
+  return (manner_.is_mapped ? "plugs/" : "vehicles/") + id().append(topic_middle).append(command);
 }
 
 // ---- the wire ----------------------------------------------------------------------------------
@@ -176,8 +179,7 @@ void SimDevice::act(Instant now) {
   client_.on_time(now);
   if (client_.state() != State::online) return;
   if (!asked_ && grant_ == Grant::none) {
-    const std::string filter =
-        std::string(topic_start) + manner_.id + std::string(topic_middle) + '+';
+    const std::string filter = topic_of("+");
     asked_ = client_.subscribe({filter, manner_.takes}, now);
   } else if (!calm_ && rng_.chance(0.005)) {
     grant_ = Grant::none;
@@ -196,12 +198,12 @@ void SimDevice::speak(Instant now) {
   for (Word& word : words_) {
     if (word.sent) continue;
     if (now < word.due) return;
-    const std::string topic =
-        std::string(topic_start) + manner_.id + std::string(topic_middle) + word.command + "/reply";
+    const std::string topic = topic_of(word.command) + "/reply";
     ModelPublish message;
     message.topic = topic;
     message.qos = manner_.answers;
     message.body = R"({"state":")" + Bytes{broker::name(word.state)} + R"(","result":1})";
+    if (manner_.is_mapped) message.body = '"' + word.command + '"';
     word.sent = client_.publish(message, now);
     if (!word.sent) return;  // Later: the window is full.
     CommandRecord said;
@@ -266,6 +268,7 @@ void SimDevice::on_command(const Record& record) {
                                  [&](const Word& word) { return word.command == command; });
   if (known || manner_.last_word == CommandState::queued) return;
   const Instant soon = record.at + Millis{static_cast<std::int64_t>(rng_.below(300))};
+  if (manner_.is_mapped) return words_.push_back({command, manner_.last_word, record.at, {}});
   const Instant later = soon + Millis{static_cast<std::int64_t>(rng_.below(2'000))};
   if (rng_.chance(0.2)) words_.push_back({command, CommandState::accepted, soon, {}});
   if (rng_.chance(0.7)) words_.push_back({command, CommandState::running, soon, {}});

@@ -31,6 +31,7 @@ struct DeviceManner {
   std::uint16_t receive_maximum = 20;
   bool sleeps = false;
   double clean_start = 0;  // Of its connections.
+  bool is_mapped = false;  // It speaks the topics of turn_mappings_on().
 };
 
 class SimDevice {
@@ -56,6 +57,7 @@ class SimDevice {
     return client_.state() == ModelClient::State::online && grant_ != Grant::none;
   }
   std::string id() const { return manner_.id; }
+  bool is_mapped() const { return manner_.is_mapped; }
   // What a command's message has to be, told by its id. 0: it is not known.
   std::map<std::string, std::uint64_t>& sums() { return sums_; }
 
@@ -75,6 +77,7 @@ class SimDevice {
     std::optional<MessageId> sent;
   };
 
+  std::string topic_of(std::string_view command) const;
   Link* attached();
   void open(SimNode& node, Instant now);
   void detach(Instant now);

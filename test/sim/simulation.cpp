@@ -23,6 +23,7 @@ Simulation::Simulation(SimOptions options) : options_(options), rng_(options.see
   node_options_.encode_hops = options.seed % 2 == 0;
   node_options_.rules = telemetry_rules();
   if (has_devices(options.seed)) turn_devices_on(node_options_);
+  if (has_mappings(options.seed)) turn_mappings_on(node_options_);
   node_options_.settings.planted = options.planted;
   node_options_.settings.retained_step = 2;  // Few messages, many steps.
   history_.settled_after = Seconds{60};      // Slow and full disks: its next CONNACK tells.
@@ -41,6 +42,7 @@ void Simulation::choose_weather() {
   const double commands = sometimes(0.5, rng_.chance(0.2) ? 0.2 : 0.03);
   const SimDevice::Faults faults{weather_.cut, weather_.leave, weather_.partial};
   if (commands > 0) commands_ = std::make_unique<CommandLoad>(commands, faults, false, rng_.fork());
+  if (commands_ && has_mappings(options_.seed)) commands_->use_mappings(faults);
   if (rng_.chance(0.5)) {
     groups_ = std::make_unique<GroupLoad>(weather_, history_, rng_.fork());
   }

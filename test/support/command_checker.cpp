@@ -17,9 +17,9 @@ constexpr StoreMillis time_to_deliver = 15'000;  // To a device that waits and m
 constexpr StoreMillis stuck_most = 15'000;  // Between two nodes, before one gives the other up.
 constexpr std::size_t shown_in_full = 5;
 
-constexpr std::array event_names = {"asked",     "promised", "refused",  "cancel asked",
-                                    "cancelled", "step",     "vanished", "left",
-                                    "received",  "said",     "taken",    "waiting"};
+constexpr std::array event_names = {"asked", "promised", "refused", "cancel asked", "cancelled",
+                                    "step",  "vanished", "left",    "received",     "said",
+                                    "taken", "waiting",  "mapped"};
 
 struct Step {
   CommandState state;
@@ -48,6 +48,7 @@ class Fate {
       case CommandEvent::said: said_.insert(record.state); return {};
       case CommandEvent::taken: taken_.push_back({record.state, record.at}); return {};
       case CommandEvent::waiting: waiting_ = record.at; return {};
+      case CommandEvent::mapped: is_mapped_ = true; return {};
     }
     return "a record of no kind";
   }
@@ -63,11 +64,11 @@ class Fate {
       const bool stands = std::any_of(steps_.begin(), steps_.end(), [&](const Step& step) {
         return step.state >= word.state && (step.at <= word.at || on_the_way_ != 0);
       });
-      if (!stands) return "is not what its device said and the broker acknowledged";
+      if (!stands && !is_mapped_) return "is not what its device said and the broker acknowledged";
     }
     const bool waited = waiting_ && expires_at_ > *waiting_ + time_to_deliver &&
                         expires_at_ > steps_.front().at + time_to_deliver;
-    if (waited && end == CommandState::expired && !received_) {
+    if (waited && end == CommandState::expired && !received_ && !had_its_attempt()) {
       return "expired while its device waited for it";
     }
     return {};
@@ -75,6 +76,10 @@ class Fate {
 
  private:
   bool is_refused() const { return asked_ == refused_; }
+  // A mapped command that was sent can be lost, and gives way to the next one.
+  bool had_its_attempt() const {
+    return is_mapped_ && std::ranges::count(steps_, CommandState::sent, &Step::state) != 0;
+  }
 
   std::string on_step(const CommandRecord& record) {
     const CommandState state = record.state;
@@ -98,12 +103,14 @@ class Fate {
       return "is what its device never said";
     }
     if (state == CommandState::cancelled && !cancel_asked_) return "was cancelled by nobody";
-    if (state == CommandState::expired && record.at + replicas_apart_ < expires_at_)
+    if (state == CommandState::expired && record.at + replicas_apart_ < expires_at_ &&
+        !had_its_attempt())
       return "expired too early";
     return {};
   }
 
   std::string on_left(const CommandRecord& record) {
+    if (is_mapped_ && left_) return "left twice, though its device cannot recognize a repeat";
     left_ = true;
     if (asked_ == 0 || is_refused()) return "left though nobody asked for it, or it was refused";
     const StoreMillis stuck = on_the_way_ == 0 ? 0 : stuck_most;
@@ -129,7 +136,7 @@ class Fate {
   StoreMillis on_the_way_, replicas_apart_;
   std::size_t asked_ = 0, refused_ = 0;
   bool promised_ = false, cancel_asked_ = false;
-  bool left_ = false, received_ = false;
+  bool left_ = false, received_ = false, is_mapped_ = false;
   StoreMillis expires_at_ = 0;
   std::optional<StoreMillis> waiting_, cancelled_at_;
   std::vector<Step> steps_, taken_;

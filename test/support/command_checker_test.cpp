@@ -88,6 +88,8 @@ TEST_CASE("check_commands accepts every way in which a command may end", "[suppo
             .empty());
   CHECK(Story{}.say(What::asked).say(What::refused).verdict().empty());
   CHECK(Story{}.say(What::asked).verdict().empty());
+  CHECK(
+      Story{}.say(What::mapped).promise().step(State::sent).step(State::expired).verdict().empty());
   SECTION("and one that the operator asked for again after a refusal") {
     CHECK(Story{}
               .say(What::asked)
@@ -143,6 +145,9 @@ TEST_CASE("check_commands says what is wrong with the life of a command", "[supp
                .say(What::said, State::succeeded)
                .say(What::taken, State::succeeded)
                .expire()},
+       Row{"left twice, though its device cannot recognize a repeat",
+           Story{}.say(What::mapped).promise().say(What::left, 1).say(What::left, 2).expire()},
+       Row{"expired too early", Story{}.say(What::mapped).promise().step(State::expired)},
        Row{"expired while its device waited for it",
            Story{}.promise().say(What::waiting).expire()}}));
   CHECK(row.story.verdict() == std::string("command c1 ") + row.what);

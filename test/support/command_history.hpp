@@ -35,6 +35,7 @@ enum class CommandEvent : std::uint8_t {
   said,       // The device has published that state.
   taken,      // And the broker has acknowledged it.
   waiting,    // Its device is there, has subscribed, and meets no more faults.
+  mapped,     // A mapping sends it: at most once, and a result that comes late does not count.
 };
 
 struct CommandRecord {
