@@ -75,6 +75,7 @@ install_for_all_tests() {
     install_linearizability_checker &&
     install_python_packages test/system/requirements.txt build/python --no-deps &&
     install_python_packages test/system/api/requirements.txt build/schemathesis --no-deps &&
+    install_python_packages test/system/clients/requirements.txt build/clients --no-deps &&
     tools/dashboard install > "$LOGS/npm.log" 2>&1 &&
     install_sink_servers && install_aws_sdks &&
     install_python_packages test/system/lorawan/requirements.txt build/lorawan --no-deps \
