@@ -27,7 +27,7 @@ STAGES=(
   "tidy              | include directions, function sizes, Markdown files, the specification tables"
   "format            | clang-format of every C++ file"
   "lint              | clang-tidy, ruff, mypy and shellcheck of new files"
-  "dashboard         | Prettier, tsc and ESLint; the committed bundle matches its source"
+  "dashboard         | Prettier, tsc and ESLint, also of the examples; the bundle matches its source"
   "site              | the guide builds into a site without a broken link; Chromium uses it"
   "build-release     | the release build; with --ci, a warning is an error"
   "build-basic       | the part of the release build that a run without an option needs"

@@ -71,14 +71,14 @@ stage_tidy() {
 
 stage_format() {
   local files
-  mapfile -t files < <(git ls-files '*.cpp' '*.hpp')
+  mapfile -t files < <(git ls-files '*.cpp' '*.hpp' '*.c' '*.ino')
   [ "${#files[@]}" -gt 0 ] || { echo "git tracks no C++ file"; return 1; }
   printf '%s\0' "${files[@]}" | xargs -0 -n 40 -P "$JOBS" clang-format-19 --dry-run -Werror
 }
 
 stage_lint() { build/actionlint/bin/actionlint && run_counting tools/lint; }
 
-stage_dashboard() { tools/dashboard check; }
+stage_dashboard() { tools/dashboard check && tools/check_examples; }
 
 stage_site() { run_pytest 0 $SITE; }
 
