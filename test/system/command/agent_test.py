@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import signal
 import socket
 import sqlite3
@@ -177,6 +178,58 @@ def test_an_interrupted_run_is_reported_and_not_repeated(own_broker, agent):
     assert "interrupted" in outcome(own_broker, path)[1]["error"]
     outcome(own_broker, send(own_broker, "note", 1))
     assert agent.runs() == ["hang", "1"]
+
+
+@pytest.fixture
+def reboot_request(agent):
+    """Installs the files of agent.md in the agent's directory, and returns the request's path."""
+    page = (ROOT / "deploy/guide/agent.md").read_text()
+    script, enable = re.search(r"(?s)```sh\n(cat > .*?)\n(systemctl .*?)\n```", page).groups()
+    assert "RuntimeDirectory=naru-agent\n" in (ROOT / "deploy/agent/naru-agent.service").read_text()
+    script = re.sub("/etc/systemd/system|/(etc|run)/naru-agent", str(agent.directory), script)
+    subprocess.run(["sh", "-ec", script], check=True)
+    assert (agent.directory / enable.split()[-1]).is_file()
+    return agent.directory / "reboot"
+
+
+def test_the_reboot_units_are_valid(agent, reboot_request):
+    units = sorted(agent.directory.glob("naru-reboot.*"))
+    words = ["systemd-analyze", "verify", *units]
+    done = subprocess.run(words, capture_output=True, text=True, check=False)
+    assert (done.returncode, "naru-reboot" in done.stderr) == (0, False), done.stderr
+    assert f"PathExists={reboot_request}\n" in units[0].read_text()
+
+
+def test_a_reboot_is_reported_after_the_boot_and_not_repeated(own_broker, agent, reboot_request):
+    program = agent.directory / "commands/reboot"  # A busy machine must not end its wait.
+    program.write_text(program.read_text().replace("seq 10", "seq 60"))
+    service = (agent.directory / "naru-reboot.service").read_text()
+    with contextlib.closing(MobileLink(own_broker.port)) as link:
+        agent.start(link.port)
+        path = send(own_broker, "reboot")
+        wait_until(reboot_request.exists, 60, "the request")
+        link.uplink.clear()
+        subprocess.run(re.search("ExecStart=(.*)", service)[1].split(), check=True)
+        wait_until(lambda: b"rebooting" in (agent.directory / "db-wal").read_bytes(), 60, "a reply")
+        agent.take("{}")  # Its transaction follows that of the reply.
+        agent.close()
+        link.cut()
+    assert own_broker.get(path)["state"] not in FINAL
+    agent.start(own_broker.port)
+    result = {"exit": 0, "output": "rebooting in 15 seconds\n"}
+    assert outcome(own_broker, path) == ("succeeded", result)
+    outcome(own_broker, send(own_broker, "note", 1))
+    assert "(reboot)" not in agent.log()
+    assert not reboot_request.exists()
+
+
+def test_a_reboot_that_nobody_takes_is_withdrawn(own_broker, agent, reboot_request):
+    program = agent.directory / "commands/reboot"
+    program.write_text(program.read_text().replace("seq 10", "seq 1"))
+    agent.start(own_broker.port)
+    state, result = outcome(own_broker, send(own_broker, "reboot"))
+    assert (state, result["output"]) == ("failed", "naru-reboot.path has not taken the request\n")
+    assert not reboot_request.exists()
 
 
 def test_a_lost_store_repeats_no_run_and_blocks_no_command(own_broker, agent):
