@@ -2,6 +2,8 @@
 
 Examples are fenced blocks: `sh` for shell commands, `conf` for a complete configuration of narud.
 """
+import concurrent.futures
+import json
 import os
 import pathlib
 import re
@@ -12,6 +14,7 @@ import subprocess
 import pytest
 
 from narud_server import ROOT, naru_binary, narud_binary
+from raw_mqtt import V311
 
 GUIDE = ROOT / "deploy" / "guide"
 EXAMPLES = ROOT / "deploy" / "examples"
@@ -113,6 +116,45 @@ def test_command_walkthrough_works(own_broker, tmp_path):
     output = shell(re.sub(r"mosquitto_[ps]ub", rf"\g<0> -p {own_broker.port}", script), tmp_path)
     assert re.findall(r"commands/(\w+) \{", output) == ["first", "second", "c1"]
     assert own_broker.get("/v1/devices/car1/commands/c1")["state"] == "succeeded"
+
+
+def test_mapping_walkthrough_works(start_broker, join, tmp_path):
+    broker = start_broker(block_with("mappings.md", "conf", "mapping plugs"))
+    link_socket(broker, tmp_path)
+    script = "".join(blocks(GUIDE / "mappings.md", "sh"))
+    output = shell(re.sub(r"mosquitto_[ps]ub", rf"\g<0> -p {broker.port}", script), tmp_path)
+    assert "cmnd/plug1/POWER ON" in output
+    assert broker.get("/v1/devices/plug1/commands/c1")["state"] == "succeeded"
+    lamp = join(broker, V311, "lamp1")
+    lamp.subscribe("cmnd/lamp1/#")
+    message = lamp.take()
+    assert (message.topic, message.payload) == ("cmnd/lamp1/Dimmer", b"40")
+
+
+def test_mqtt_command_walkthrough_works(start_broker, join, tmp_path):
+    page = "mqtt-commands.md"
+    shell("for user in backend car1; do echo secret | naru passwd passwords $user; done", tmp_path)
+    (tmp_path / "acl").write_text(block_with(page, "acl", "replies")
+                                  + "pattern readwrite vehicles/%u/#\n")
+    settings = block_with(page, "conf", "command_grant").replace("/etc/naru", str(tmp_path))
+    broker = start_broker(settings.replace("1883", "auto 127.0.0.1"))
+    car = join(broker, V311, "car1", username="car1", password="secret")
+    car.subscribe("vehicles/car1/commands/+", 1)
+
+    def run(script):
+        return shell(re.sub(r"mosquitto_\w+", rf"\g<0> -p {broker.port}", script), tmp_path)
+
+    request = block_with(page, "sh", "mosquitto_rr")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        printed = pool.submit(run, request)
+        car.publish(car.take(60).topic + "/reply", '{"state": "succeeded", "result": "open"}', 1)
+        result = json.loads(printed.result())
+    shown = json.loads(block_with(page, "json", "succeeded"))
+    assert result == shown | {varying: result[varying] for varying in ("id", "at", "version")}
+    assert run(request.replace("unlock", "honk")) == block_with(page, "json", "refused")
+    run(block_with(page, "sh", "rental-42") * 2)
+    commands = broker.get("/v1/devices/car1/commands")["commands"]
+    assert [each.get("chosen_id") for each in commands if each["name"] == "lock"] == ["rental-42"]
 
 
 def test_binary_frame_example_gives_its_state(tmp_path):
