@@ -16,6 +16,7 @@ OUTPUT = {
     "4": REPORT + r".*rental-1[^\n]*queued.*trunk-1[^\n]*queued",
     "5": r'"name":"unlock".*rental-1[^\n]*succeeded.*trunk-1[^\n]*rejected',
     "6": r"succeeded",
+    "7": r'"name":"unlock","state":"succeeded"',
 }
 
 
