@@ -1,6 +1,7 @@
 """Runs the blocks of the guide's pages on Let's Encrypt, backends, notifications, home automation,
 disk space and production. Other products are replaced by stand-ins on loopback."""
 
+import concurrent.futures
 import contextlib
 import math
 import os
@@ -252,7 +253,10 @@ def test_home_automation_users_reach_their_topics(machine, join):
     users = block(page, "sh", "naru passwd")
     machine.shell(users)
     (machine.directory / "acl").write_text(block(page, "acl"))
-    broker = machine.start(block(page, "conf"))
+    included = machine.directory / "conf.d"
+    included.mkdir()
+    machine.shell(block(page, "sh", "cp ").replace("/usr/share/doc/naru", str(ROOT / "deploy")))
+    broker = machine.start(block(page, "conf"), f"include_dir {included}")
     passwords = {user: word for word, user in re.findall(r"echo (\w+) .* (\w+)\n", users)}
     settings = yaml.safe_load(block(page, "yaml"))["mqtt"]
     assert passwords[settings["user"]] == settings["password"]
@@ -279,8 +283,22 @@ def test_home_automation_users_reach_their_topics(machine, join):
     assert re.search(r"ENERGY\.Power\W+42.*temperature\W+21\.5", states, re.S), states
 
     plug.subscribe("cmnd/plug1/#")
-    machine.shell(block(page, "sh", "POWER").replace("pub", f"pub -p {broker.port}"))
-    assert plug.take().payload == b"ON"
+
+    def answer_as_plug():
+        assert plug.take(DEADLINE).payload == b"ON"
+        plug.publish("stat/plug1/RESULT", '{"POWER": "ON"}')
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        sending = pool.submit(machine.shell, block(page, "sh", "cmd send"))
+        answer_as_plug()
+        assert "succeeded" in sending.result()
+    node_red, send, states = readers[1], "$commands/plug1/send/on", "$commands/+/state/nodered"
+    assert_page_says(page, send)
+    assert_page_says(page, states)
+    node_red.subscribe(states, 1)
+    node_red.publish(send, "", 1)
+    answer_as_plug()
+    wait_until(lambda: b'"succeeded"' in node_red.take(DEADLINE).payload, DEADLINE, "the result")
     assert log_in("plug1", V5).publish("cmnd/plug2/POWER", "ON", 1).code == NOT_AUTHORIZED
 
 
