@@ -175,6 +175,7 @@ void SinkCore::on_looked(const std::vector<SinkLane>& lanes, Instant now) {
     return true;
   });
   lanes_.expired.reset();
+  lanes_.led = lanes.size();
   for (const SinkLane& each : lanes) {
     lanes_.unclaimed.set(each.lane, each.is_unclaimed);
     auto feed = feeds_.find(each.lane);
@@ -197,8 +198,10 @@ void SinkCore::on_looked(const std::vector<SinkLane>& lanes, Instant now) {
 
 SinkLag SinkCore::lag() const {
   SinkLag lag;
+  lag.lanes = lanes_.led;
   for (const auto& [lane, feed] : feeds_) {
     lag.records += feed.behind();
+    lag.bytes += feed.bytes_behind();
     const auto oldest = feed.oldest();
     if (oldest && (!lag.oldest || *oldest < *lag.oldest)) lag.oldest = oldest;
   }
@@ -370,7 +373,7 @@ std::optional<SinkCore::Action> SinkCore::next_commit(Instant now) {
   if (committing_) return std::nullopt;
   Commit commit;
   for (const auto& [lane, feed] : feeds_) {
-    if (feed.wants_commit()) commit.offsets.push_back({lane, feed.done(), feed.rewind()});
+    if (feed.wants_commit()) commit.offsets.push_back({lane, feed.to_commit(), feed.rewind()});
   }
   if (commit.offsets.empty()) return std::nullopt;
   if (now < commit_at_) {

@@ -134,6 +134,7 @@ class SinkCore {
     std::bitset<cluster::lane_count> unclaimed;
     std::bitset<cluster::lane_count> expired;  // Retention has removed records that are in flight.
     LaneId last_read = 0;
+    std::size_t led = 0;
   } lanes_;
   std::map<std::pair<LaneId, RewindId>, std::uint64_t> held_;  // Of lanes that are not known yet.
   RejectionScreen screen_;

@@ -21,6 +21,7 @@ struct SinkFacts {
   SinkCounters counters;
   std::uint64_t lost_in_state = 0;
   std::string damage{};  // The first that its target has reported since the sink started.
+  std::optional<Seconds> retention_in{};  // See time_until_retention().
 };
 
 // The outcome of `naru sinks test`.
@@ -30,6 +31,11 @@ struct SinkTest {
 };
 
 std::string_view name(SinkCore::State state);
+// Returns when a stream with this retention will delete the oldest pending record; 0 if it has.
+// Returns nothing unless the sink is stalled or paused, and has pending records. For `bytes_max`,
+// which is 0 without a limit, it assumes that records keep arriving as they have.
+std::optional<Seconds> time_until_retention(const SinkFacts& sink, Millis retention,
+                                            std::uint64_t bytes_max, WallMillis now);
 // A sentence for `naru status` while it is stalled, or loses records for being paused; else empty.
 std::string problem_of(const SinkFacts& sink);
 

@@ -46,14 +46,27 @@ std::uint64_t SinkFeed::update(const SinkLane& lane) {
   since_ = lane.since;
   gaps_ = lane.gaps;
   marks_runs_ = lane.marks_runs;
-  return rows_.empty() ? jump(gaps_.next(std::max(lane.first, next_))) : 0;
+  first_ = lane.first;
+  record_bytes_ = lane.bytes / std::max<std::uint64_t>(gaps_.count(lane.first, lane.end), 1);
+  if (rows_.empty()) return jump(gaps_.next(std::max(first_, next_)));
+  // The records in flight can still arrive, even if the stream no longer has them.
+  const std::uint64_t deleted = gaps_.count(next_, std::max(first_, next_));
+  const std::uint64_t counted = std::exchange(lost_ahead_, deleted);
+  return deleted - std::min(deleted, counted);
+}
+
+std::uint64_t SinkFeed::to_commit() const {
+  if (lost_ahead_ == 0) return done_;
+  return std::max(done_, std::min(gaps_.advance(done_, lost_ahead_), first_));
 }
 
 std::uint64_t SinkFeed::jump(std::uint64_t offset) {
   const std::uint64_t lost = gaps_.count(next_, offset);
   base_ = done_ = next_ = offset;
   end_ = std::max(end_, next_);
-  return lost;
+  const std::uint64_t counted = std::min(lost, lost_ahead_);
+  lost_ahead_ -= counted;
+  return lost - counted;
 }
 
 std::uint64_t SinkFeed::add(std::uint64_t offset, const SinkParcel& parcel) {
@@ -144,7 +157,7 @@ void SinkFeed::commit(std::uint64_t offset) {
     forget(rows_.front());
     rows_.pop_front();
   }
-  if (rows_.empty()) jump(gaps_.next(next_));
+  if (rows_.empty()) jump(gaps_.next(to_commit()));
 }
 
 void SinkFeed::go_back() {

@@ -7,6 +7,8 @@
 // Bounded by: SinkSettings; a record stays until an offset behind it is committed.
 //
 //   committed <= done <= next <= end      done: all in front of it has arrived
+//
+// Only deleted records let `committed` pass `done`; see to_commit().
 #pragma once
 
 #include <deque>
@@ -65,6 +67,7 @@ struct SinkLane {
   bool is_unclaimed = false;  // It counts towards the lag, but its records must not be sent yet.
   RewindId rewind = 0;
   bool marks_runs = false;  // Set once every node can read a DeliveryMark that names a run.
+  std::uint64_t bytes = 0;  // About; of the records from `first` to `end`.
 };
 
 // Returns the offset at which the sink continues. Retention may have deleted that record.
@@ -115,9 +118,13 @@ class SinkFeed {
   void end_here() { end_ = next_; }       // There was less than was told.
 
   bool has_more() const {
-    return next_ < end_ && (rows_.empty() || (!at_gap_ && gaps_.next(next_) == next_));
+    return next_ < end_ &&
+           (rows_.empty() || (!at_gap_ && lost_ahead_ == 0 && gaps_.next(next_) == next_));
   }
-  bool wants_commit() const { return committed_ != done_; }
+  // Returns done(), plus the records that are counted as lost while earlier ones are in flight. So
+  // the next run counts only the rest. The offsets that this skips are all deleted.
+  std::uint64_t to_commit() const;
+  bool wants_commit() const { return committed_ != to_commit(); }
   RewindId rewind() const { return rewind_; }
   std::uint64_t done() const { return done_; }
   std::uint64_t next() const { return next_; }
@@ -135,8 +142,9 @@ class SinkFeed {
   std::uint64_t run_of(std::uint64_t offset) const {
     return marks_runs_ ? gaps_.run_of(offset) : 0;
   }
-  std::uint64_t behind() const { return gaps_.count(done_, end_); }
-  std::optional<WallMillis> oldest() const;  // Of what is behind.
+  std::uint64_t behind() const { return gaps_.count(to_commit(), end_); }
+  std::uint64_t bytes_behind() const { return behind() * record_bytes_; }  // About.
+  std::optional<WallMillis> oldest() const;                                // Of what is behind.
 
  private:
   struct Row {
@@ -156,6 +164,8 @@ class SinkFeed {
   std::deque<Row> rows_;  // From base_ to next_.
   std::uint64_t base_ = 1, done_ = 1, next_ = 1, end_ = 1;
   std::uint64_t committed_ = 1;
+  std::uint64_t first_ = 1, record_bytes_ = 0;  // Of the stream; the size is an average.
+  std::uint64_t lost_ahead_ = 0;         // Records from next_ on that are already counted as lost.
   std::uint64_t parts_ = 0, bytes_ = 0;  // Of rows_.
   OffsetGaps gaps_;  // rows_ never spans one: the feed crosses it when all before is committed.
   bool marks_runs_;  // As in SinkLane.

@@ -57,6 +57,8 @@ struct SinkCounters {
 struct SinkLag {
   std::uint64_t records = 0;
   std::optional<WallMillis> oldest;  // When the first of them was received.
+  std::uint64_t bytes = 0;           // About.
+  std::size_t lanes = 0;             // That this node leads.
 };
 
 }  // namespace naru::broker

@@ -42,6 +42,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::sink_schemas
     lag_s!int The age of the oldest pending record
     delivered!int Records delivered
     dead_letters!int Records that the target rejected
+    retention_in_s:int While stalled or paused: seconds until retention reaches the oldest record
     lost!int Records that retention deleted first)"},
   {"Source", "A source's progress", R"(
     name!str Its name

@@ -34,6 +34,7 @@ Json sink_json(const SinkFacts& sink, WallMillis now) {
   json["delivered"] = sink.counters.delivered;
   json["dead_letters"] = sink.counters.buried;
   json["lost"] = sink.counters.lost;
+  if (sink.retention_in) json["retention_in_s"] = sink.retention_in->count();
   return json;
 }
 
@@ -72,6 +73,10 @@ void add_part(Json& sink, const Json& part) {
        {"lag", "delivered", "published", "dead_letters", "lost", "lost_records"}) {
     if (!part.contains(count)) continue;
     sink[count] = sink.value(count, std::uint64_t{0}) + part.at(count).get<std::uint64_t>();
+  }
+  if (part.contains("retention_in_s")) {
+    const auto left = part.at("retention_in_s").get<std::int64_t>();
+    sink["retention_in_s"] = std::min(left, sink.value("retention_in_s", left));
   }
   if (!part.contains("lag_s")) return;
   sink["lag_s"] =

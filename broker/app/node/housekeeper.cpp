@@ -177,7 +177,8 @@ void Housekeeper::do_round(std::uint64_t round) {
   if (is_disk_full) {
     // A flush frees the write-ahead log, and leaves out the rows that are no longer needed.
     const auto flushed = store_.kv->flush();
-    if (!flushed) log(Severity::warning, "store_not_flushed", {{"reason", flushed.error().text}});
+    if (!flushed && flush_lines_.ask("", clock_.now()).pass)
+      log(Severity::warning, "store_not_flushed", {{"reason", flushed.error().text}});
   }
   journal_.trim(is_disk_full);
 }

@@ -20,6 +20,7 @@
 #include "broker/app/pipeline/rule_book.hpp"
 #include "broker/app/store/journal_keeper.hpp"
 #include "broker/app/store/node_clock.hpp"
+#include "storage/base/rate_limit.hpp"
 
 namespace naru::broker {
 
@@ -66,6 +67,7 @@ class Housekeeper {
   KeySetFetcher& key_sets_;
   RuleWatch& rule_watch_;
   JournalKeeper journal_;
+  RateLimit flush_lines_{Seconds{600}};
   struct {
     bool has_ended_doubt = false, has_synchronized = false;  // The shards know of these.
     bool is_off = false;                                     // As last logged.

@@ -56,6 +56,18 @@ std::vector<std::string> definition_problems(const NodeStatus& node) {
   return problems;
 }
 
+std::vector<SinkFacts> gather_sinks(const NodeStatus& node) {
+  std::vector<SinkFacts> sinks = node.sinks.facts();
+  for (const StreamConfig& stream : node.rules.streams()) {
+    for (SinkFacts& sink : sinks) {
+      if (sink.stream != stream.name) continue;
+      sink.retention_in =
+          time_until_retention(sink, stream.retention, stream.retention_bytes, node.clock.wall());
+    }
+  }
+  return sinks;
+}
+
 std::vector<std::string> gather_own_problems(const NodeStatus& node) {
   std::vector<std::string> problems = node.store.problems;
   const auto add = [&](std::vector<std::string> more) {
@@ -83,7 +95,7 @@ std::vector<std::string> gather_own_problems(const NodeStatus& node) {
   if (!node.membership.has_other_replicas()) add(describe_set_aside(node.store, false));
   add(tls_problems(node.config, node.listeners, node.clock.wall()));
   add(node.bridges.tls_problems(node.clock.wall()));
-  for (const SinkFacts& each : node.sinks.facts()) add({problem_of(each)});
+  for (const SinkFacts& each : gather_sinks(node)) add({problem_of(each)});
   for (const SourceFacts& each : node.sources.facts()) add({problem_of(each)});
   if (const auto status = node.membership.status()) add({link_problem(*status)});
   return problems;
@@ -189,7 +201,7 @@ NodeFacts NodeStatus::gather() const {
   facts.version = NARU_VERSION;
   facts.uptime_s = static_cast<std::uint64_t>(clock.uptime().count() / 1'000'000);
   facts.store_time = clock.store_now();
-  facts.sinks = sinks.facts();
+  facts.sinks = gather_sinks(*this);
   facts.sources = sources.facts();
   facts.bridges = gather_bridges(*this);
   for (const OpenListener& each : listeners)

@@ -14,10 +14,6 @@ namespace {
 
 constexpr Millis sweep_time{100};
 
-void log_not_trimmed(const Error& error) {
-  log(Severity::warning, "journal_not_trimmed", {{"reason", error.text}});
-}
-
 }  // namespace
 
 void JournalKeeper::trim(bool pressed) {
@@ -40,6 +36,12 @@ void JournalKeeper::trim(bool pressed) {
   ask_shards();
   floor_ = next_floor_.exchange(0);
   committed_ = next_committed_;
+}
+
+// A full disk is trimmed every two seconds.
+void JournalKeeper::log_not_trimmed(const Error& error) {
+  if (failure_lines_.ask("", clock_.now()).pass)
+    log(Severity::warning, "journal_not_trimmed", {{"reason", error.text}});
 }
 
 void JournalKeeper::sweep() {

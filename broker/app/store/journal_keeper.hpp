@@ -16,6 +16,7 @@
 
 #include "broker/app/store/node_store.hpp"
 #include "broker/shard/loop/shard.hpp"
+#include "storage/base/rate_limit.hpp"
 
 namespace naru::broker {
 
@@ -36,11 +37,13 @@ class JournalKeeper {
 
  private:
   void ask_shards();
+  void log_not_trimmed(const Error& error);
 
   const Clock& clock_;
   NodeStore& store_;
   const std::vector<std::unique_ptr<Shard>>& shards_;
   Ask ask_instead_;
+  RateLimit failure_lines_{Seconds{600}};
   // Journal numbers as they were a trim ago, so that the cursors they rest on have long been
   // synced.
   std::uint64_t floor_ = 0, committed_ = 0;

@@ -245,6 +245,7 @@ SinkLane sink_lane_of(const LaneState& lane, BytesView stream, BytesView sink) {
   result.first = found->second.first();
   result.end = found->second.end();
   result.gaps = found->second.gaps();
+  result.bytes = found->second.bytes();
   result.since = found->second.received_at(std::max(result.first, result.next));
   return result;
 }

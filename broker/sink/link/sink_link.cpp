@@ -54,7 +54,8 @@ void SinkLink::on_target_ready(const std::vector<SinkPlace>& held) {
 }
 
 void SinkLink::on_target_damaged(BytesView damage) {
-  log(Severity::error, "sink_lost", {{"sink", plan_.identity.name}, {"why", damage}});
+  if (loss_lines_.ask(damage, host_.now()).pass)
+    log(Severity::error, "sink_lost", {{"sink", plan_.identity.name}, {"why", damage}});
   const std::lock_guard lock{shared_.mutex};
   if (shared_.facts.damage.empty()) shared_.facts.damage = damage;
 }
@@ -71,6 +72,7 @@ void SinkLink::start() {
       turn();
     });
     context_.run();
+    log_loss(true);
     target_.reset();
     fence_.reset();
     ended_.set_value();
@@ -81,6 +83,7 @@ void SinkLink::start() {
 
 void SinkLink::beat() {
   beat_ = host_.now();
+  log_loss(false);
   beat_timer_.expires_after(beat_every);
   beat_timer_.async_wait([this](const boost::system::error_code& error) {
     if (!error) beat();
@@ -288,14 +291,18 @@ void SinkLink::on_burial(const SinkCore::Bury& bury, BytesView key, SinkHost::Bu
 
 // ---- what others see ---------------------------------------------------------------------------
 
-void SinkLink::tell_state() {
+// Each line has the records since the previous one.
+void SinkLink::log_loss(bool is_last) {
   const std::uint64_t lost = core_.counters().lost;
-  if (lost != logged_.lost) {
-    log(Severity::error, "sink_lost",
-        {{"sink", plan_.identity.name},
-         {"records", lost - std::exchange(logged_.lost, lost)},
-         {"why", "the records expired from the stream before they were delivered"}});
-  }
+  if (lost == logged_.lost || !(is_last || loss_lines_.ask("", host_.now()).pass)) return;
+  log(Severity::error, "sink_lost",
+      {{"sink", plan_.identity.name},
+       {"records", lost - std::exchange(logged_.lost, lost)},
+       {"why", "the records expired from the stream before they were delivered"}});
+}
+
+void SinkLink::tell_state() {
+  log_loss(false);
   const SinkCore::State state = core_.state();
   if (state == std::exchange(logged_.state, state)) return;
   const bool is_stalled = state == SinkCore::State::stalled;

@@ -23,6 +23,7 @@
 #include "broker/sink/link/writer_fence.hpp"
 #include "broker/sink/resend_filter.hpp"
 #include "broker/sink/sink_facts.hpp"
+#include "storage/base/rate_limit.hpp"
 #include "storage/kv/kv_store.hpp"
 
 namespace naru::broker {
@@ -116,6 +117,7 @@ class SinkLink final : public SinkTargetOwner {
   void perform(const SinkCore::Bury& bury);
   void on_burial(const SinkCore::Bury& bury, BytesView key, SinkHost::Burial outcome);
   void pass_samples(const SinkLane& lane);
+  void log_loss(bool is_last);
   void tell_state();
   void keep_facts();
   void arm_timer(Instant at);
@@ -131,6 +133,7 @@ class SinkLink final : public SinkTargetOwner {
                        plan_.settings.keeps_records_whole};
   RecordZones zones_;  // Renewed with each Look, so the rules are not older than a record.
   LetterLog letters_;
+  RateLimit loss_lines_{Seconds{60}};
   std::unique_ptr<SinkTarget> target_;
   std::optional<WriterFence> fence_;
   struct Logged {

@@ -298,6 +298,27 @@ TEST_CASE("What retention took from a sink is counted", "[sink]") {
   CHECK(stage.committed[3] == 31);
 }
 
+TEST_CASE("A loss behind records in flight is counted at once, and not again", "[sink]") {
+  SinkStage stage{{.records_max = 4, .keeps_requests = true}};
+  stage.append(3, 20);
+  while (stage.under_way.empty()) REQUIRE(stage.step());
+  const std::deque<SinkPlace> held = std::exchange(stage.under_way, {});
+  stage.lanes.at(3).first = 15;
+  stage.core->on_news();
+  stage.run(Seconds{10});
+  CHECK(stage.core->counters().lost == 10);
+  const bool restarts = GENERATE(false, true);
+  if (restarts) {
+    stage.start();
+  } else {
+    stage.under_way = held;
+  }
+  stage.run();
+  CHECK(stage.core->counters().lost == (restarts ? 4 : 10));
+  CHECK(stage.received.size() == (restarts ? 6 : 10));
+  CHECK(stage.committed[3] == 21);
+}
+
 TEST_CASE("What retention took before the sink's first look at a new key's lane is counted",
           "[sink]") {
   const bool knew_it = GENERATE(true, false);  // Else the stream may be older than the sink.
