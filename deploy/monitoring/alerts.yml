@@ -79,14 +79,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.instance }} is {{ $value }} % full"
-          description: Streams can reject records from 80 % on. Add space or cut retention.
+          description: Streams can reject records from 80 % on. GET /v1/store lists the largest users.
       - alert: NaruDiskFull
         expr: min without (work) (naru_disk_room) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} rejects writes for lack of disk space"
-          description: Add space, or clear a stream.
+          description: Add space, or remove one of the largest users that naru status names.
       - alert: NaruMemoryLimit
         expr: naru_memory_high > 0
         for: 2m

@@ -88,6 +88,7 @@ struct StoreFacts {
   std::uint64_t free_bytes = 0;      // Of its file system.
   std::uint64_t write_rate_max = 0;  // Bytes a second, while the store slows its writer; else 0.
   bool writes_stopped = false;
+  std::optional<Seconds> full_in;   // Set while the disk fills; see DiskForecast.
   std::uint64_t journal_first = 0;  // 0: the journal is empty.
   std::uint64_t journal_next = 0;
 };

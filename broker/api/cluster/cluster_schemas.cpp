@@ -173,6 +173,10 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::cluster_sche
     name!str Its name
     rows!int An estimate of its rows
     bytes!int Its size)"},
+  {"DiskUser", "Data that takes disk space", R"(
+    kind!DiskUserKind
+    name!str The stream's name or the client id; otherwise empty
+    bytes!int Its size before compression)"},
   {"Store", "A node's store", R"(
     directory!str Its path
     format!int Its store format
@@ -181,6 +185,8 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::cluster_sche
     log_bytes!int The size of the write-ahead log
     buffer_bytes!int The size of the write buffers
     free_bytes!int Free disk space
+    full_in_s:int? While the disk fills: the estimated seconds until streams have no space
+    largest_users:[DiskUser] The largest ten in the lanes that this node leads
     write_rate_max:int Bytes a second while the store slows writes; otherwise 0
     writes_stopped:bool Whether the store has stopped writes
     journal!{int?} The numbers of the `first` and `last` journal entries)"},

@@ -4,6 +4,7 @@
 
 #include "broker/api/call/control.hpp"
 #include "broker/api/cluster/cluster_routes.hpp"
+#include "broker/api/streams/disk_users.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -25,6 +26,7 @@ Json store_json(const StoreFacts& facts) {
   json["log_bytes"] = facts.log_bytes;
   json["buffer_bytes"] = facts.buffer_bytes;
   json["free_bytes"] = facts.free_bytes;
+  json["full_in_s"] = facts.full_in ? Json(facts.full_in->count()) : Json(nullptr);
   json["write_rate_max"] = facts.write_rate_max;
   json["writes_stopped"] = facts.writes_stopped;
   const bool empty = facts.journal_first == 0;
@@ -39,7 +41,11 @@ Json store_json(const StoreFacts& facts) {
 Answer get_store(Call call) {
   auto asking = call.control->store_facts();
   const StoreFacts facts = co_await std::move(asking);
-  co_return reply(store_json(facts));
+  auto counting = find_disk_users(call.control, false);
+  const DiskUsers users = co_await std::move(counting);
+  Json json = store_json(facts);
+  json["largest_users"] = disk_users_json(users);
+  co_return reply(json);
 }
 
 Answer answer_backup_peer(Call call) {

@@ -84,6 +84,8 @@ std::vector<EnumSchema> enum_schemas() {
      "A type of RFC 7946"},
     {"TimeOrder", "asc desc", "Oldest first, or newest first"},
     {"TrackFormat", "geojson gpx csv", "The file format of a track"},
+    {"DiskUserKind", "stream offline_session other_queues",
+     "`other_queues`: all queues that are not listed by name"},
     {"SinkKindName", sink_kind_words(), "The kind of system that a sink or source connects to"},
     {"SinkState", "connecting delivering stalled paused",
      "`stalled`: delivery fails and is retried. `paused`: stopped by an operator."},

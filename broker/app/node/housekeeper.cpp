@@ -154,6 +154,8 @@ void Housekeeper::do_round(std::uint64_t round) {
     post_to_all(shards_, [rules = rules_.snapshot()](ShardCore& core) { core.use_rules(rules); });
   }
   resources_.check_disk(membership_.behaviour->in_force());
+  resources_.outlook().tick(shards_[0]->context(), control_, membership_.replication != nullptr,
+                            clock_.now());
   store_.log_guard.check(*store_.kv);
   key_sets_.tick();
   if (!config_.cluster.name.empty() && round % rule_sync_rounds == 1) {

@@ -56,6 +56,17 @@ std::vector<std::string> definition_problems(const NodeStatus& node) {
   return problems;
 }
 
+std::string disk_problem(const NodeStatus& node) {
+  if (node.resources.disk().room().streams) return {};
+  const auto status = node.membership.status();
+  const std::vector<MemberFacts> members = node.membership.members();
+  const auto self = std::ranges::find(members, std::string_view{"self"}, &MemberFacts::state);
+  bool is_covered = status && self != members.end() && status->groups.size() >= cluster::lane_count;
+  for (std::size_t lane = 0; is_covered && lane < cluster::lane_count; ++lane)
+    is_covered = status->groups[lane].leader != 0 && status->groups[lane].leader != self->number;
+  return node.resources.outlook().problem(is_covered);
+}
+
 std::vector<SinkFacts> gather_sinks(const NodeStatus& node) {
   std::vector<SinkFacts> sinks = node.sinks.facts();
   for (const StreamConfig& stream : node.rules.streams()) {
@@ -84,7 +95,7 @@ std::vector<std::string> gather_own_problems(const NodeStatus& node) {
         {"erased data is still in this node's files, because its scrub fails or is overdue; see "
          "store_not_scrubbed in the log"});
   }
-  add(node.resources.disk().problems());
+  add({disk_problem(node)});
   if (!node.resources.disk().room().sessions && node.membership.has_other_replicas()) {
     add(
         {"a replica without space cannot catch up; delete stream records, enlarge its disk, or "
@@ -157,6 +168,8 @@ std::vector<std::string> NodeStatus::own_warnings() const {
     std::ranges::move(describe_set_aside(store, true), std::back_inserter(warnings));
   if (const std::string text = store.log_guard.warning(); !text.empty()) warnings.push_back(text);
   if (const std::string text = membership.behaviour->warning(); !text.empty())
+    warnings.push_back(text);
+  if (const std::string text = resources.outlook().warning(); !text.empty())
     warnings.push_back(text);
   if (store.missing_messages != 0)
     warnings.push_back(std::to_string(store.missing_messages) +
@@ -241,6 +254,7 @@ StoreFacts NodeStatus::gather_store() const {
   facts.log_bytes = stats.wal_bytes;
   facts.buffer_bytes = stats.write_buffer_bytes;
   facts.free_bytes = stats.free_bytes;
+  facts.full_in = resources.outlook().time_left();
   facts.write_rate_max = stats.write_rate_max;
   facts.writes_stopped = stats.writes_stopped;
   const storage::KvStore& rows = *store.kv;

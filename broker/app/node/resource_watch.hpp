@@ -9,6 +9,7 @@
 #include <mutex>
 
 #include "broker/app/access/connection_door.hpp"
+#include "broker/app/node/disk_outlook.hpp"
 #include "broker/app/store/disk_watch.hpp"
 #include "broker/app/store/memory_watch.hpp"
 #include "broker/shard/loop/shards.hpp"
@@ -18,7 +19,11 @@ namespace naru::broker {
 class ResourceWatch {
  public:
   ResourceWatch(const Config& config, const Shards& shards, ConnectionDoor& limiter)
-      : shards_(shards), limiter_(limiter), disk_(config), memory_(config.memory_limit) {}
+      : shards_(shards),
+        limiter_(limiter),
+        disk_(config),
+        outlook_(config, disk_),
+        memory_(config.memory_limit) {}
 
   void check_disk(Behaviour behaviour);
   // Notices only that there is less space, so calling it after every commit cannot cause flapping.
@@ -26,6 +31,8 @@ class ResourceWatch {
   void check_memory();
 
   const DiskWatch& disk() const { return disk_; }
+  DiskOutlook& outlook() { return outlook_; }
+  const DiskOutlook& outlook() const { return outlook_; }
   const MemoryWatch& memory() const { return memory_; }
 
  private:
@@ -35,6 +42,7 @@ class ResourceWatch {
   ConnectionDoor& limiter_;
   std::mutex mutex_;  // Held while notifying, so that the shards get the changes in order.
   DiskWatch disk_;
+  DiskOutlook outlook_;
   MemoryWatch memory_;
 };
 

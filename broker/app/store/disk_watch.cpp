@@ -65,8 +65,10 @@ DiskWatch::Usage DiskWatch::measure_usage() {
   const std::uint64_t size = space->used + space->free;
   const bool counts_bytes =
       has_default_thresholds_ && applies(behaviour_, Difference::free_bytes_count);
-  return {used_percent(size, space->free),
-          used_percent(counts_bytes ? guarded_size(size) : size, space->free)};
+  const std::uint64_t guarded = counts_bytes ? guarded_size(size) : size;
+  headroom_ = static_cast<std::int64_t>(space->free) -
+              static_cast<std::int64_t>(guarded / 100) * (100 - streams_);
+  return {used_percent(size, space->free), used_percent(guarded, space->free)};
 }
 
 bool DiskWatch::look() { return take(measure_usage()); }
@@ -89,18 +91,20 @@ bool DiskWatch::take(Usage usage) {
   return true;
 }
 
+std::string DiskWatch::describe_usage() const {
+  return "the disk of " + directory_ +
+         (lacks_inodes_ ? " has too few free inodes"
+                        : " is " + std::to_string(percent()) + " % full");
+}
+
 std::vector<std::string> DiskWatch::problems() const {
-  const int percent = percent_;
   const DiskRoom now = room();
   std::string refused;
   if (!now.streams) refused = "records for streams";
   if (!now.sessions) refused += ", messages for sessions";
   if (!now.ledger) refused += ", commands";
   if (refused.empty()) return {};
-  return {
-      "the disk of " + directory_ +
-      (lacks_inodes_ ? " has too few free inodes" : " is " + std::to_string(percent) + " % full") +
-      "; rejected until space is freed: " + refused};
+  return {describe_usage() + "; rejected until space is freed: " + refused};
 }
 
 }  // namespace naru::broker

@@ -46,6 +46,9 @@ class DiskWatch {
   bool look_for_less();
   DiskRoom room() const { return room_of(level_); }
   int percent() const { return percent_; }  // Of the whole disk.
+  // Returns the bytes that can be written before the first kind of data is rejected.
+  std::int64_t headroom() const { return headroom_; }
+  std::string describe_usage() const;  // "the disk of DIRECTORY is 81 % full"
   // For people: what is refused, and why.
   std::vector<std::string> problems() const;
 
@@ -64,6 +67,7 @@ class DiskWatch {
   const bool has_default_thresholds_;
   Behaviour behaviour_ = newest_behaviour;
   std::atomic<int> percent_{0}, level_{0};  // See Usage.
+  std::atomic<std::int64_t> headroom_{0};   // At the last measurement.
   std::atomic<bool> lacks_inodes_{false};   // At the last measurement.
 };
 

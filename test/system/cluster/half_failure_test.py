@@ -122,6 +122,8 @@ def test_a_node_with_a_full_disk_hands_over_its_lanes(found, dial):
         await_leaders(healthy)
         assert await_problem(healthy[1], "% full").startswith(f"on node {number_of(full)}")
         assert sleepers.publish(healthy[0], b"stored") == 0
+        problem = await_problem(full, "offline session car")
+        assert "the other nodes lead all lanes" in problem and "rejected" not in problem
         send_command(healthy[0], cars[0], "c1")
         disk.empty()
         await_settled(cluster.nodes)

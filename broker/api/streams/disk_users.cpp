@@ -1,0 +1,150 @@
+// broker/api/streams/disk_users.cpp
+#include "broker/api/streams/disk_users.hpp"
+
+#include <algorithm>
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/call/all_nodes.hpp"
+#include "broker/api/streams/lane_tally.hpp"
+#include "broker/shard/shard_core.hpp"
+#include "broker/text/ascii_case.hpp"
+#include "broker/text/rough_amounts.hpp"
+#include "cluster/lanes/lane_id.hpp"
+
+namespace naru::broker {
+
+struct DiskSurvey {
+  DiskUsers sessions;  // `largest` has only offline sessions; `bytes` is that of all queues.
+  std::map<Bytes, std::uint64_t> streams;
+};
+
+namespace {
+
+constexpr std::size_t disk_users_max = 10;
+
+void survey_lane(const LaneState& lane, DiskSurvey& survey) {
+  for (const auto& [name, stream] : lane.streams()) survey.streams[name] += stream.bytes();
+  DiskUsers& sessions = survey.sessions;
+  for (const auto& [client_id, client] : lane.clients()) {
+    ++sessions.clients;
+    if (!client.session) continue;
+    const std::uint64_t bytes = client.session->queue.bytes();
+    sessions.bytes += bytes;
+    if (bytes == 0 || client.row.connected || client.session->group) continue;
+    if (sessions.largest.size() == disk_users_max && bytes <= sessions.largest.back().bytes)
+      continue;
+    sessions.largest.push_back({"offline_session", Bytes{client_id}, bytes});
+    sessions.keep_largest();
+  }
+}
+
+// Returns the lane to continue with.
+std::size_t survey_lanes(ShardCore& core, std::size_t first, DiskSurvey& survey) {
+  const std::uint64_t clients_max = survey.sessions.clients + entries_a_step;
+  std::size_t next = first;
+  for (; next < cluster::lane_count && survey.sessions.clients < clients_max; ++next) {
+    const auto lane = static_cast<LaneId>(next);
+    if (core.lanes().leads(lane)) survey_lane(core.lanes().lane(lane), survey);
+  }
+  return next;
+}
+
+DiskUsers users_in(const DiskSurvey& survey) {
+  DiskUsers users = survey.sessions;
+  std::uint64_t unnamed = users.bytes;
+  for (const DiskUsers::User& each : users.largest) unnamed -= each.bytes;
+  users.add({"other_queues", {}, unnamed});
+  for (const auto& [name, bytes] : survey.streams) {
+    users.add({"stream", name, bytes});
+    users.bytes += bytes;
+  }
+  return users;
+}
+
+// A node of an earlier release lists none.
+void add_users_of_node(DiskUsers& users, BytesView body) {
+  const Json store = parse_json(body).value_or(Json{});
+  if (!store.contains("largest_users")) return;
+  for (const Json& each : store.at("largest_users"))
+    users.add(
+        {each.value("kind", ""), each.value("name", ""), each.value("bytes", std::uint64_t{0})});
+}
+
+// A client chooses its id, and an operator pastes the command into a shell.
+std::string describe_offline_session(const Bytes& id, const std::string& size) {
+  constexpr std::size_t id_bytes_max = 200;
+  const auto is_unsafe = [](unsigned char c) { return c < ' ' || c == 0x7f || c == '`'; };
+  if (id.size() > id_bytes_max || std::ranges::any_of(id, is_unsafe))
+    return "an offline session (" + size + "; GET /v1/store on its lane's leader has its id)";
+  std::string word = id;
+  if (!is_alphanumeric_or(id, "_-.:/@")) {
+    word = "'";
+    for (const char c : id) word += c == '\'' ? std::string{"'\\''"} : std::string{c};
+    word += '\'';
+  }
+  return "offline session " + word + " (" + size + "; delete it with `naru clients forget " +
+         (id.starts_with('-') ? "-- " : "") + word + "`)";
+}
+
+std::string describe_disk_user(const DiskUsers::User& user) {
+  const std::string size = rough_size(user.bytes);
+  if (user.kind == "offline_session") return describe_offline_session(user.name, size);
+  return (user.kind == "stream" ? "stream " + user.name : "other queues") + " (" + size + ")";
+}
+
+}  // namespace
+
+void DiskUsers::add(const User& user) {
+  const auto known = std::ranges::find_if(largest, [&user](const User& each) {
+    return each.kind == user.kind && each.name == user.name;
+  });
+  if (known != largest.end()) {
+    known->bytes += user.bytes;
+  } else if (user.bytes != 0) {
+    largest.push_back(user);
+  }
+}
+
+void DiskUsers::keep_largest() {
+  std::ranges::stable_sort(largest, std::greater{}, &User::bytes);
+  if (largest.size() > disk_users_max) largest.resize(disk_users_max);
+}
+
+awaitable<DiskUsers> find_disk_users(Control* control, bool asks_others) {
+  const auto survey = std::make_shared<DiskSurvey>();
+  for (std::uint16_t shard = 0; shard < control->shards(); ++shard) {
+    for (std::size_t next = 0; next < cluster::lane_count;) {
+      Question<std::size_t> question = [next, survey](ShardCore& core) {
+        return survey_lanes(core, next, *survey);
+      };
+      auto asking = ask(control, shard, std::move(question));
+      next = co_await std::move(asking);
+    }
+  }
+  DiskUsers users = users_in(*survey);
+  if (asks_others) {
+    auto asking = ask_others(control, "/v1/store");
+    const OtherNodes others = co_await std::move(asking);
+    for (const OtherNodes::Told& node : others.told) add_users_of_node(users, node.body);
+  }
+  users.keep_largest();
+  co_return users;
+}
+
+Json disk_users_json(const DiskUsers& users) {
+  Json list = Json::array();
+  for (const DiskUsers::User& user : users.largest)
+    list.push_back({{"kind", user.kind}, {"name", user.name}, {"bytes", user.bytes}});
+  return list;
+}
+
+std::string describe_disk_users(const DiskUsers& users) {
+  constexpr std::size_t named_max = 3;
+  std::string text;
+  for (std::size_t i = 0; i < std::min(named_max, users.largest.size()); ++i)
+    text += (i == 0 ? "largest users: " : ", ") + describe_disk_user(users.largest[i]);
+  return text;
+}
+
+}  // namespace naru::broker
