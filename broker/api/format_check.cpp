@@ -15,6 +15,7 @@
 #include "broker/config/rule_format.hpp"
 #include "broker/config/zone_format.hpp"
 #include "broker/fleet/device/state_condition.hpp"
+#include "storage/base/features_5.hpp"
 
 namespace naru::broker {
 
@@ -44,6 +45,11 @@ Result<void> needs_of_expressions(const HttpRequest& request, FormatVersion vers
 
 Result<void> needs_of_rule(const HttpRequest& request, FormatVersion version) {
   return check_rule_format(request.body, version);
+}
+
+Result<void> needs_of_sink(const HttpRequest& request, FormatVersion version) {
+  const bool has_template = parse_json(request.body).value_or(Json{}).contains("body_template");
+  return require_feature(version, has_template ? feature::body_templates : feature::defined_sinks);
 }
 
 Result<void> needs_of_watch(const HttpRequest& request, FormatVersion version) {

@@ -29,6 +29,7 @@ Result<void> needs_of_positions(const HttpRequest& request, FormatVersion versio
 Result<void> needs_of_token(const HttpRequest& request, FormatVersion version);
 Result<void> needs_of_expressions(const HttpRequest& request, FormatVersion version);
 Result<void> needs_of_rule(const HttpRequest& request, FormatVersion version);
+Result<void> needs_of_sink(const HttpRequest& request, FormatVersion version);
 Result<void> needs_of_watch(const HttpRequest& request, FormatVersion version);  // Alert or trip.
 Result<void> needs_of_zone(const HttpRequest& request, FormatVersion version);
 Result<void> needs_of_open_alerts(const HttpRequest& request, FormatVersion version);

@@ -472,7 +472,7 @@ constexpr auto rows = std::to_array<RouteRow>({
    {"putSink", "Create or replace a sink", "SinkDefinition", "SinkRequest", "200 201"},
    "if_version",
    {.key = record_set,
-    .feature = needs_of_definition<needs<feature::defined_sinks>, needs_of_expressions>,
+    .feature = needs_of_definition<needs_of_sink, needs_of_expressions>,
     .audit = AuditedBody::if_accepted}},
   {"DELETE", "v1/sinks/{sink}", delete_definition, Role::admin,
    {"deleteSink", "Delete a sink", "Deleted"}, "", {.key = record_set}},

@@ -24,7 +24,7 @@ constexpr auto definable_strings = std::to_array<std::string_view>({
   "aws_access_key_id", "aws_secret_access_key",
   "topic", "bucket", "prefix", "partition", "index", "index_date", "database", "org", "table",
   "stream_name", "measurement", "metric", "tag", "fields", "time", "columns", "column_types",
-  "encryption", "kms_key_id",
+  "encryption", "kms_key_id", "body_template",
 });
 // clang-format on
 

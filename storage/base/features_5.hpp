@@ -17,5 +17,7 @@ inline constexpr Feature disk_times{5, "reporting the speed of a disk to peers"}
 inline constexpr Feature published_commands{5, "sending a command by publishing"};
 // Definitions of mappings, and the hops of hops_of_mappings.hpp.
 inline constexpr Feature mapped_commands{5, "a mapping"};
+// An option in the definition of a sink.
+inline constexpr Feature body_templates{5, "a sink with body_template"};
 
 }  // namespace naru::feature

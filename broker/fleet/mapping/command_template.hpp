@@ -8,7 +8,7 @@
 // No IO. Immutable after parse(), so any thread may use them.
 #pragma once
 
-#include "broker/rules/key_template.hpp"
+#include "broker/rules/text_template.hpp"
 #include "storage/tables/command_records.hpp"
 
 namespace naru::broker {
@@ -18,24 +18,17 @@ Bytes mapping_document(const storage::CommandRow& command, BytesView result = {}
 
 class CommandTemplate {
  public:
-  // No value can add a level or a wildcard to a topic, or make it a reserved one.
+  // See TextTemplate for what a value can become.
   static Result<CommandTemplate> parse_topic(BytesView text);
-  // A text that begins with '{' or '[' is JSON. A value then becomes a JSON value, or a part of the
-  // string in which it stands, so it cannot change the structure.
   static Result<CommandTemplate> parse_payload(BytesView text);
 
   Result<Bytes> fill(BytesView document) const;
   bool reads_name() const;
 
  private:
-  enum class Form : std::uint8_t { topic_level, text, json_value, json_string };
+  explicit CommandTemplate(TextTemplate text) : text_(std::move(text)) {}
 
-  CommandTemplate(KeyTemplate parsed, std::vector<Form> forms)
-      : parsed_(std::move(parsed)), forms_(std::move(forms)) {}
-  static Result<void> append(Bytes& out, const Value& value, Form form);
-
-  KeyTemplate parsed_;
-  std::vector<Form> forms_;  // One for each expression.
+  TextTemplate text_;
 };
 
 class ResultCondition {

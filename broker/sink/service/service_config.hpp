@@ -41,6 +41,7 @@ struct ServiceConfig : ServiceAccess, ServiceBatching, AwsAccess, FileLayout {
   std::vector<std::string> tags, fields;
   std::string time;
   RecordBody body = RecordBody::record;
+  std::string body_template;  // Empty: the body is a batch of JSON lines.
   bool installs_template = false;
   bool operator==(const ServiceConfig&) const = default;
 };

@@ -1,6 +1,6 @@
 // broker/sink/webhook/webhook_sink.hpp
 //
-// `sink http`: posts batches of JSON lines to a URL.
+// `sink http`: posts batches of JSON lines to a URL, or each record in the form of a template.
 #pragma once
 
 #include "broker/sink/service/sink_service.hpp"

@@ -137,8 +137,7 @@ def api_broker(machine):
     machine.add_users()
     machine.issue("server.crt", "server.key")
     (machine.directory / "ca.crt").symlink_to(machine.authority.crt)
-    alert = block("notifications.md", "conf").partition("sink ")[0]
-    broker = machine.start(block("api-access.md", "conf"), PACKAGE_SECTIONS + alert)
+    broker = machine.start(block("api-access.md", "conf"), PACKAGE_SECTIONS)
     machine.shell(block("api-access.md", "sh", "token create backend"))
     export = block("backend.md", "sh").replace("8443", str(broker.listeners[1][1]))
     for line in machine.shell(export + "env | grep ^NARU_").splitlines():
@@ -211,41 +210,46 @@ def test_backend_repeats_a_request_after_503_but_not_after_403(machine):
     assert statuses == [200]
 
 
-def test_sink_posts_each_event_with_a_template_for_ntfy(machine):
-    ntfy = machine.serve()
-    sections = block("notifications.md", "conf").replace("https://ntfy.sh", ntfy.url)
+def text_for_ntfy(request):
+    assert request.target == "/YOUR-TOPIC"
+    return request.body.decode()
+
+
+def text_for_slack(request):
+    [section] = request.json()["blocks"]
+    assert (section["type"], section["text"]["type"]) == ("section", "plain_text")
+    assert "car1" not in request.json()["text"]
+    return section["text"]["text"]
+
+
+def text_for_teams(request):
+    [card] = request.json()["attachments"]
+    assert card["contentType"] == "application/vnd.microsoft.card.adaptive"
+    assert request.target.endswith("?sig=SIGNATURE")
+    return card["content"]["body"][0]["inlines"][0]["text"]
+
+
+NOTIFIED = {"phone": text_for_ntfy, "slack": text_for_slack, "teams": text_for_teams}
+
+
+@pytest.mark.parametrize("sink", NOTIFIED)
+def test_sink_posts_each_event_in_the_form_of_its_service(machine, sink):
+    service = machine.serve()
+    sections = block("notifications.md", "conf", f"sink http {sink}")
+    sections, replaced = re.subn(r"(?m)^url https://[^/]+", f"url {service.url}", sections)
+    assert replaced == 1
     broker = machine.start("", PACKAGE_SECTIONS + sections)
     publish = block("notifications.md", "sh").replace("pub", f"pub -p {broker.port}")
     machine.shell(publish + publish.replace("12", "30"))
 
     def notifications():
         """Each event once, because a sink may repeat a request."""
-        return list(dict.fromkeys(map(render_template, ntfy.requests)))
+        return list(dict.fromkeys(map(NOTIFIED[sink], service.requests)))
 
     wait_until(lambda: len(notifications()) == 2, DEADLINE, "two notifications")
     assert notifications() == ["car1: low-battery raised", "car1: low-battery cleared"]
     for text in notifications():
         assert_page_says("notifications.md", text)
-
-
-def render_template(request):
-    assert request.headers["X-Template"] == "yes"
-    event = request.json()["payload"]
-    return re.sub(
-        r"{{\.payload\.(\w+)}}", lambda name: event[name[1]], request.headers["X-Message"]
-    )
-
-
-def test_slack_program_posts_the_event_again_after_an_error(machine, api_broker, car):
-    slack = machine.serve(lambda _: Response(500))
-    machine.environment["SLACK_WEBHOOK_URL"] = slack.url
-    car.publish("vehicles/car1/telemetry", '{"battery": 12}', 1)
-    program = block("notifications.md", "python")
-    assert machine.python(program).wait(DEADLINE) == 1
-    slack.script = lambda _: Response(200, "ok")
-    machine.python(program)
-    wait_until(lambda: has_caught_up(api_broker, "alerts"), DEADLINE, "the position")
-    assert [each.json() for each in slack.requests] == [{"text": "car1: low-battery raised"}] * 2
 
 
 def test_home_automation_users_reach_their_topics(machine, join):
