@@ -43,7 +43,7 @@ awaitable<HttpResponse> call_node(Control* control, std::uint16_t node, HttpRequ
   auto passing = control->pass_on(node, std::move(request));
   std::optional<HttpResponse> response = co_await std::move(passing);
   if (response) co_return std::move(*response);
-  co_return refuse(503, "node " + std::to_string(node) + failure);
+  co_return refuse(503, member_label(control->members(), node) + failure);
 }
 
 awaitable<Json> get_from_node(Control* control, std::uint16_t node, Bytes target) {

@@ -28,8 +28,8 @@ awaitable<OtherNodes> ask_others(Control* control, Bytes target, const char* met
 // Waits until Control::replication() reflects everything that happened before the call.
 awaitable<void> await_fresh_status(Control* control);
 
-// Returns the response of another node, or status 503 if it is unreachable. The error is then "node
-// N" followed by `failure`, which is a constant.
+// Returns the response of another node, or status 503 if it is unreachable. The error is then the
+// member's label followed by `failure`, which is a constant.
 awaitable<HttpResponse> call_node(Control* control, std::uint16_t node, HttpRequest request,
                                   const char* failure = " is unreachable; see naru nodes");
 // Returns the object that another node answers a GET with, or an empty one at any failure.

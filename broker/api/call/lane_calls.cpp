@@ -55,10 +55,7 @@ class LeaderWait {
 // ---- one lane ----------------------------------------------------------------------------------
 
 HttpResponse leader_unreachable(const Control& control, std::uint16_t node) {
-  const std::vector<MemberFacts> members = control.members();
-  const auto member = std::ranges::find(members, node, &MemberFacts::number);
-  const Bytes address = member != members.end() ? " (" + member->address + ")" : "";
-  return refuse(503, "node " + std::to_string(node) + address +
+  return refuse(503, member_label(control.members(), node) +
                          " owns this resource and is unreachable; check that it is running and "
                          "reachable, then try again");
 }

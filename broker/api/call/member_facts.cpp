@@ -57,10 +57,10 @@ std::string lanes_of(const MemberFacts& member) {
 }
 
 // Empty where all is well.
-std::string problem_of(const MemberFacts& member) {
+std::string problem_of(const std::vector<MemberFacts>& members, const MemberFacts& member) {
   const bool is_gone = member.state == "dead" || member.state == "left";
   if (member.state == "self" || (member.linked && !is_gone)) return {};
-  std::string text = "node " + std::to_string(member.number) + " (" + member.address + ") ";
+  std::string text = member_label(member) + " ";
   if (is_gone) {
     text += member.state == "dead" ? "is dead" : "has left";
     if (member.unheard) {
@@ -69,7 +69,7 @@ std::string problem_of(const MemberFacts& member) {
       text += ": " + lanes_of(member) + " wait for it";
     }
     return text + ". Start it; if it is permanently lost: naru nodes --forget " +
-           std::to_string(member.number);
+           member_argument(members, member.number);
   }
   // Who wants a message there cannot be known.
   text += member.state == "unknown" ? "has not been seen since this node started"
@@ -86,6 +86,32 @@ auto count_members(const std::vector<MemberFacts>& members) {
 }
 
 }  // namespace
+
+std::string member_label(const MemberFacts& member) {
+  const std::string& name = member.details.name;
+  return "node " + std::to_string(member.number) + " (" + (name.empty() ? "" : name + ", ") +
+         member.address + ")";
+}
+
+std::string member_label(const std::vector<MemberFacts>& members, std::uint16_t number) {
+  const auto member = std::ranges::find(members, number, &MemberFacts::number);
+  return member == members.end() ? "node " + std::to_string(number) : member_label(*member);
+}
+
+std::string member_argument(const std::vector<MemberFacts>& members, std::uint16_t number) {
+  const auto member = std::ranges::find(members, number, &MemberFacts::number);
+  if (member == members.end()) return std::to_string(number);
+  const std::string& name = member->details.name;
+  const auto is_letter = [](char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); };
+  const auto is_plain = [&](char c) {
+    return is_letter(c) || (c >= '0' && c <= '9') || c == '-' || c == '_' || c == '.';
+  };
+  const auto has_name = [&](const MemberFacts& each) { return each.details.name == name; };
+  const bool is_usable = !name.empty() && is_letter(name.front()) &&
+                         std::ranges::all_of(name, is_plain) &&
+                         std::ranges::count_if(members, has_name) == 1;
+  return is_usable ? name : std::to_string(number);
+}
 
 std::vector<std::string> setting_differences(const SettingDigests& own,
                                              const SettingDigests& theirs) {
@@ -143,21 +169,21 @@ std::vector<std::string> member_problems(const std::vector<MemberFacts>& members
     if (!member.details.other_cluster.empty())
       problems.insert(problems.begin(), other_cluster_problem(member.details.other_cluster));
     for (const std::string& each : member.details.problems)
-      problems.push_back("on node " + std::to_string(member.number) + ": " + each);
+      problems.push_back("on " + member_label(member) + ": " + each);
     const auto has_its_name = [&](const MemberFacts& other) {
       return other.number < member.number && other.details.name == member.details.name &&
              other.is_reachable();
     };
     if (!member.details.name.empty() && std::ranges::any_of(members, has_its_name)) {
-      problems.push_back("node " + std::to_string(member.number) +
+      problems.push_back(member_label(member) +
                          " has the cluster_node_name of another member; give each node its own");
     }
     if (!member.settings.differences.empty()) {
-      problems.push_back("node " + std::to_string(member.number) + " (" + member.address +
-                         ") has other settings: " + differences_text(member.settings.differences) +
+      problems.push_back(member_label(member) +
+                         " has other settings: " + differences_text(member.settings.differences) +
                          ". Each node applies its own; make them the same on all nodes");
     }
-    std::string problem = problem_of(member);
+    std::string problem = problem_of(members, member);
     if (problem.empty()) continue;
     if (2 * seen < all) {
       problem += ". This node reaches " + std::to_string(seen) + " of " + std::to_string(all) +

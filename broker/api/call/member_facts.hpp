@@ -66,6 +66,15 @@ struct MemberFacts {
   bool writes_directory() const { return !lanes.empty() && lanes.front() == 0; }
 };
 
+// Returns "node 4 (node-2, 10.0.0.2:7883)", as every message names a member. The number alone does
+// not identify a machine, since a replaced node gets a new one.
+std::string member_label(const MemberFacts& member);
+// Returns only "node 4" if there is no such member.
+std::string member_label(const std::vector<MemberFacts>& members, std::uint16_t number);
+// Returns the argument for a suggested command: the member's name if that selects it and needs no
+// quotes in a shell, and otherwise its number.
+std::string member_argument(const std::vector<MemberFacts>& members, std::uint16_t number);
+
 // Returns entries such as "rule doors (only on this node)", in the order of their names.
 std::vector<std::string> setting_differences(const SettingDigests& own,
                                              const SettingDigests& theirs);

@@ -95,9 +95,9 @@ std::string minority_problem(const ReplicationStatus& status) {
          "acknowledges no publishes; see naru nodes";
 }
 
-std::string link_problem(const ReplicationStatus& status) {
+std::string link_problem(const ReplicationStatus& status, const std::vector<MemberFacts>& members) {
   if (status.yields_to == 0) return {};
-  return "the link to node " + std::to_string(status.yields_to) +
+  return "the link to " + member_label(members, status.yields_to) +
          " is broken although both nodes run, so this node leaves its lanes and clients to the "
          "others; repair the network between them";
 }
@@ -121,15 +121,16 @@ std::string_view cluster_state(const std::vector<MemberFacts>& members,
     });
     return has_suspect ? "degraded" : "rebalancing";
   }
-  return status && !replication_problems(*status).empty() ? "degraded" : "healthy";
+  return status && !replication_problems(*status, members).empty() ? "degraded" : "healthy";
 }
 
-std::vector<std::string> replication_problems(const ReplicationStatus& status) {
+std::vector<std::string> replication_problems(const ReplicationStatus& status,
+                                              const std::vector<MemberFacts>& members) {
   if (!status.has_majority) return {minority_problem(status)};
   std::vector<std::string> problems;
   problems.reserve(status.slow_disks.size());
   for (const cluster::MemberNumber each : status.slow_disks) {
-    problems.push_back("the disk of node " + std::to_string(each) +
+    problems.push_back("the disk of " + member_label(members, each) +
                        " has been slow, so other nodes lead its lanes until it "
                        "stays fast; check that disk, and what else writes to it");
   }

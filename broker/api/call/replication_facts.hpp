@@ -31,13 +31,14 @@ std::span<const MetricRow<ReplicaTally>> replica_rows();
 // Returns an empty string if this node reaches a majority.
 std::string minority_problem(const ReplicationStatus& status);
 // Returns an empty string unless this node has stepped aside because of a broken link.
-std::string link_problem(const ReplicationStatus& status);
+std::string link_problem(const ReplicationStatus& status, const std::vector<MemberFacts>& members);
 // Returns "healthy" once the cluster has settled, "rebalancing" while all members work but replicas
 // or leaders have yet to move, "degraded" while all lanes serve without some member, or "outage".
 // `is_changing` is set while lane moves, a rise of the format version or definitions are pending.
 std::string_view cluster_state(const std::vector<MemberFacts>& members,
                                const std::optional<ReplicationStatus>& status, bool is_changing);
-std::vector<std::string> replication_problems(const ReplicationStatus& status);
+std::vector<std::string> replication_problems(const ReplicationStatus& status,
+                                              const std::vector<MemberFacts>& members);
 
 // Returns the number of lanes of which the member is a voter.
 std::size_t replicas_on(const ReplicationStatus& status, cluster::MemberNumber member);

@@ -68,7 +68,7 @@ std::vector<std::string> reasons_not_ready(Control& control, const ShardHealths&
   if (replication && !replication->has_majority) {
     reasons.push_back(minority_problem(*replication));
   } else if (replication && replication->yields_to != 0) {
-    reasons.push_back(link_problem(*replication));
+    reasons.push_back(link_problem(*replication, control.members()));
   } else if (replication && replication->is_witness) {
     reasons.emplace_back("this node is a witness and accepts no clients");
   } else if (std::ranges::count(shards, ShardHealth::paused) != 0) {

@@ -75,8 +75,8 @@ HttpResponse move_replicated(LaneControl& control, const ReplicationStatus& stat
   if (!status.has_majority) return refuse(503, minority_problem(status));
   const MemberFacts& to = *std::ranges::find(members, wanted.to, &MemberFacts::number);
   if (std::ranges::count(status.may_lead, wanted.to) == 0 || !to.is_reachable()) {
-    return refuse(409, "node " + std::to_string(wanted.to) +
-                           " cannot lead lanes: it is a witness, drained or unreachable");
+    return refuse(409,
+                  member_label(to) + " cannot lead lanes: it is a witness, drained or unreachable");
   }
   control.move(wanted.lanes, wanted.to);
   return reply(Json{{"from", {own_number(members)}}}, 202);

@@ -128,13 +128,13 @@ Answer list_nodes(Call call) {
   if (!status) co_return reply(json);
   for (Json& node : json["nodes"]) add_replica_facts(node, *status);
   const ReplicaTally tally = tally_replicas(status);
+  const std::vector<std::string> problems = replication_problems(*status, call.control->members());
   json["replication"] = {{"has_majority", status->has_majority},
                          {"complete", tally.complete},
                          {"degraded", tally.degraded},
                          {"leaderless", tally.leaderless},
-                         {"settled", replication_problems(*status).empty()}};
-  for (const std::string& problem : replication_problems(*status))
-    json["problems"].push_back(problem);
+                         {"settled", problems.empty()}};
+  for (const std::string& problem : problems) json["problems"].push_back(problem);
   co_return reply(json);
 }
 

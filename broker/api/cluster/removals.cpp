@@ -41,7 +41,8 @@ HttpResponse no_such_node(const Bytes& number) {
                 "there is no node " + number + " in this cluster; use a number from naru nodes");
 }
 
-HttpResponse refuse_removal(const ReplicationStatus& status, std::uint16_t number) {
+HttpResponse refuse_removal(const ReplicationStatus& status,
+                            const std::vector<MemberFacts>& members, std::uint16_t number) {
   const auto lanes = std::span{status.groups}.first(cluster::lane_count);
   const auto needing = std::ranges::count_if(
       lanes, [&](const LaneStatus& lane) { return needs_member(status, lane, number); });
@@ -49,12 +50,13 @@ HttpResponse refuse_removal(const ReplicationStatus& status, std::uint16_t numbe
     return std::ranges::count(lane.voters, number) != 0 &&
            std::ranges::find_first_of(lane.voters, status.reached) == lane.voters.end();
   });
-  const std::string name = std::to_string(number);
   std::string text = status.has_majority ? ""
                                          : "this node does not reach a majority, so the others may "
                                            "still be running across a network partition. ";
-  text += std::to_string(needing) + " lanes have no working majority without node " + name +
-          ", so start it if you can. If it is permanently lost, run `naru nodes --forget " + name +
+  text += std::to_string(needing) + " lanes have no working majority without " +
+          member_label(members, number) +
+          ", so start it if you can. If it is permanently lost, run `naru nodes --forget " +
+          member_argument(members, number) +
           " --force`; messages that only lost nodes had stored are then lost, and their erasures "
           "are undone";
   if (without_copy != 0)
@@ -65,6 +67,7 @@ HttpResponse refuse_removal(const ReplicationStatus& status, std::uint16_t numbe
 
 // If every group has a majority without the member, the cluster log removes it and nothing is lost.
 Answer forget_replica(Call call, std::uint16_t number, ReplicationStatus status, bool is_forced) {
+  const std::vector<MemberFacts> members = call.control->members();
   const std::size_t replicas = replicas_on(status, number);
   const auto waits_for_it = [&](const LaneStatus& group) {
     return lacks_quorum(status, group) && needs_member(status, group, number);
@@ -82,9 +85,9 @@ Answer forget_replica(Call call, std::uint16_t number, ReplicationStatus status,
     };
     needs_force = !is_gone;
     if (needs_force && std::ranges::none_of(status.groups, is_blocked))
-      co_return refuse(503, "node " + std::to_string(number) + " is still a member; try again");
+      co_return refuse(503, member_label(members, number) + " is still a member; try again");
   }
-  if (needs_force && !is_forced) co_return refuse_removal(status, number);
+  if (needs_force && !is_forced) co_return refuse_removal(status, members, number);
   if (needs_force) call.control->give_up_member(number, true);
   co_return reply(
       Json{{"forgotten", number}, {"lanes", 0}, {"replicas", replicas}, {"forced", needs_force}});
@@ -95,8 +98,9 @@ std::string retirement_obstacle(Control& control, const std::vector<MemberFacts>
                                 std::uint16_t number) {
   const auto absent = std::ranges::find_if_not(members, &MemberFacts::is_reachable);
   if (absent != members.end())
-    return "node " + std::to_string(absent->number) +
-           " is unreachable; start it, or remove it with naru nodes --forget";
+    return member_label(*absent) +
+           " is unreachable; start it, or remove it with naru nodes --forget " +
+           member_argument(members, absent->number);
   if (const auto fits = require_feature(control.format().version, feature::retirement); !fits)
     return fits.error().text;
   const std::optional<ReplicationStatus> status = control.replication();
@@ -130,10 +134,10 @@ Answer forget_node(Call call) {
   const bool was_removed = status && std::ranges::count(status->removed, wanted) != 0;
   if (lost == members.end() && !was_removed) co_return no_such_node(number);
   if (lost != members.end() && lost->is_reachable()) {
-    co_return refuse(409, "node " + number +
+    co_return refuse(409, member_label(*lost) +
                               " is reachable; only a permanently lost node can be removed. For a "
                               "running one, use naru cluster retire " +
-                              number);
+                              member_argument(members, lost->number));
   }
   const auto forced = flag_parameter(call.request.query, "force");
   if (!forced) co_return refuse(forced.error());
@@ -148,9 +152,9 @@ Answer forget_node(Call call) {
     co_return refuse(
         409, "this node reaches only " + std::to_string(seen) + " of " +
                  std::to_string(members.size()) +
-                 " nodes, so the others may still be running across a network partition; if node " +
-                 number + " really is permanently lost, run `naru nodes --forget " + number +
-                 " --force`");
+                 " nodes, so the others may still be running across a network partition; if " +
+                 member_label(*lost) + " really is permanently lost, run `naru nodes --forget " +
+                 member_argument(members, lost->number) + " --force`");
   }
   const auto writer = std::ranges::find_if(members, &MemberFacts::writes_directory);
   if (writer != members.end() && writer->state != "self" && writer != lost) {
@@ -168,7 +172,7 @@ Answer forget_node(Call call) {
   auto waiting = await_gone(call.control, lost->number, Patience{call.request, gone_seconds});
   const bool is_gone = co_await std::move(waiting);
   if (!is_gone)
-    co_return refuse(503, "node " + number + " is still a member; see the log for the reason");
+    co_return refuse(503, member_label(*lost) + " is still a member; see the log for the reason");
   co_return reply(Json{{"forgotten", lost->number}, {"lanes", lanes}});
 }
 

@@ -110,7 +110,7 @@ std::vector<std::string> cluster_warnings(const Control& control) {
   for (const MemberFacts& member : control.members()) {
     for (const std::string& each : member.details.warnings) {
       if (std::ranges::count(warnings, each) == 0)
-        warnings.push_back("on node " + std::to_string(member.number) + ": " + each);
+        warnings.push_back("on " + member_label(member) + ": " + each);
     }
   }
   return warnings;

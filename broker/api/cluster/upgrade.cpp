@@ -18,7 +18,7 @@ namespace {
 
 // Returns an empty string if the member is ready.
 std::string obstacle_of(const MemberFacts& member) {
-  const std::string name = "node " + std::to_string(member.number) + " (" + member.address + ")";
+  const std::string name = member_label(member);
   if (!member.is_reachable()) {
     return name + " is unreachable; start it, or remove it with naru nodes --forget";
   }
@@ -56,7 +56,7 @@ Answer upgrade_cluster(Call call) {
     const bool rests = co_await std::move(asking);
     if (!rests) {
       co_return refuse(409,
-                       "node " + std::to_string(member.number) +
+                       member_label(member) +
                            " is moving lanes or does not answer; try again when it has finished");
     }
   }

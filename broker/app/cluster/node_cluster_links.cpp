@@ -60,7 +60,9 @@ void NodeCluster::send_greeting(const NodeId& node) {
 void NodeCluster::on_absent(const cluster::DirectoryMember& peer, Absence why) {
   if (why == Absence::hangs) {
     log(Severity::warning, "member hangs",
-        {{"number", peer.number}, {"node", to_text(peer.at.node)}});
+        {{"number", peer.number},
+         {"node", to_text(peer.at.node)},
+         {"address", to_text(peer.at.address)}});
   } else {
     log(Severity::warning, "member out of reach",
         {{"number", peer.number}, {"address", to_text(peer.at.address)}});

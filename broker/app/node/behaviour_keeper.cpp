@@ -116,12 +116,12 @@ std::optional<Behaviour> BehaviourKeeper::option() const {
   return option_;
 }
 
-std::string BehaviourKeeper::warning() const {
+std::string BehaviourKeeper::warning(const std::vector<MemberFacts>& members) const {
   const std::lock_guard lock{mutex_};
   if (!option_ || *option_ == in_force_ || held_by_.empty()) return {};
   std::string nodes;
   for (const std::uint16_t each : held_by_)
-    nodes.append(nodes.empty() ? "node " : ", node ").append(std::to_string(each));
+    nodes.append(nodes.empty() ? "" : ", ").append(member_label(members, each));
   return "`behaviour " + std::string{name_of(*option_)} + "` has no effect yet, and " +
          std::string{name_of(in_force_)} +
          " stays in force; every member must be reachable, run 0.5.0 or later and have that "

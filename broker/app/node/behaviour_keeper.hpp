@@ -47,7 +47,7 @@ class BehaviourKeeper {
   Behaviour in_force() const;
   std::optional<Behaviour> option() const;
   // Says which members keep the option from taking effect. Empty if none does.
-  std::string warning() const;
+  std::string warning(const std::vector<MemberFacts>& members) const;
 
  private:
   awaitable<void> record(Control* control, Behaviour behaviour, bool must_be_new);

@@ -75,7 +75,8 @@ awaitable<Result<Bytes>> ClusterBackup::send(MemberNumber member, const char* st
   }
   if (response && response->status == 200) co_return std::move(response->body);
   const Json refusal = parse_json(response ? response->body : "").value_or(Json::object());
-  co_return Error{Errc::unavailable, "no backup was made; node " + std::to_string(member) + ": " +
+  co_return Error{Errc::unavailable, "no backup was made; " +
+                                         member_label(control_.members(), member) + ": " +
                                          refusal.value("error", "it does not answer")};
 }
 
@@ -195,8 +196,8 @@ awaitable<Result<void>> ClusterBackup::write(std::string directory) {
     auto reporting = send(part.node, "verify", Json::object());
     const Result<Bytes> reported = co_await std::move(reporting);
     static_cast<void>(reported);  // The member's own pass finds the damage later.
-    const Bytes text =
-        "no backup was made; node " + std::to_string(part.node) + ": " + verified.error().text;
+    const Bytes text = "no backup was made; " + member_label(control_.members(), part.node) + ": " +
+                       verified.error().text;
     co_return blame(part.node, {Errc::io, text});
   }
   auto finishing =

@@ -13,11 +13,12 @@ namespace {
 // A node stops serving when a shard has missed this many health checks, which come once a second.
 constexpr std::size_t missed_checks_max = 5;
 
-passed::Response response_for_peer(std::uint64_t number, MemberNumber self, HttpResponse response) {
+passed::Response response_for_peer(std::uint64_t number, const ClusterMembership& membership,
+                                   HttpResponse response) {
   if (response.body.size() > passed::body_most) {
     response = refuse(503, "the response has " + std::to_string(response.body.size()) +
-                               " bytes, too large to forward; send the request to node " +
-                               std::to_string(self) + " directly");
+                               " bytes, too large to forward; send the request to " +
+                               member_label(membership.members(), membership.member) + " directly");
   }
   return {number, response.status, std::move(response.body), std::move(response.allow),
           std::move(response.type)};
@@ -49,9 +50,9 @@ void ClusterServices::put_far(FarMail&& mail, std::function<void()> done) {
 
 void ClusterServices::answer_passed(passed::Request request,
                                     std::function<void(passed::Response)> done) {
-  auto respond = [number = request.number, self = membership_.member,
+  auto respond = [number = request.number, &membership = membership_,
                   done = std::move(done)](HttpResponse response) {
-    done(response_for_peer(number, self, std::move(response)));
+    done(response_for_peer(number, membership, std::move(response)));
   };
   if (!api_.is_open()) return respond(refuse(503, passed::is_starting));
   HttpRequest local;

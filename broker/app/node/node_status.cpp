@@ -108,7 +108,8 @@ std::vector<std::string> gather_own_problems(const NodeStatus& node) {
   add(node.bridges.tls_problems(node.clock.wall()));
   for (const SinkFacts& each : gather_sinks(node)) add({problem_of(each)});
   for (const SourceFacts& each : node.sources.facts()) add({problem_of(each)});
-  if (const auto status = node.membership.status()) add({link_problem(*status)});
+  if (const auto status = node.membership.status())
+    add({link_problem(*status, node.membership.members())});
   return problems;
 }
 
@@ -122,7 +123,8 @@ std::vector<std::string> gather_problems(const NodeStatus& node) {
   std::vector<std::string> problems = gather_own_problems(node);
   std::ranges::move(member_problems(node.membership.members()), std::back_inserter(problems));
   if (const auto status = node.membership.status()) {
-    std::ranges::move(replication_problems(*status), std::back_inserter(problems));
+    std::ranges::move(replication_problems(*status, node.membership.members()),
+                      std::back_inserter(problems));
     if (awaits_member_names(node))
       problems.emplace_back(
           "the names of the members are not recorded yet; this takes a few seconds");
@@ -167,7 +169,7 @@ std::vector<std::string> NodeStatus::own_warnings() const {
   if (membership.has_other_replicas())
     std::ranges::move(describe_set_aside(store, true), std::back_inserter(warnings));
   if (const std::string text = store.log_guard.warning(); !text.empty()) warnings.push_back(text);
-  if (const std::string text = membership.behaviour->warning(); !text.empty())
+  if (const std::string text = membership.behaviour->warning(membership.members()); !text.empty())
     warnings.push_back(text);
   if (const std::string text = resources.outlook().warning(); !text.empty())
     warnings.push_back(text);

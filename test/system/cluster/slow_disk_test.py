@@ -67,7 +67,8 @@ def reporting(client):
 
 
 def await_handover(nodes, slow):
-    await_problem(nodes[0], f"the disk of node {number_of(slow)} has been slow")
+    assert await_problem(nodes[0], "has been slow").startswith(
+        f"the disk of node {number_of(slow)} (")
     await_leaders([node for node in nodes if node is not slow])
 
 

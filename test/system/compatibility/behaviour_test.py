@@ -99,7 +99,7 @@ def test_a_cluster_changes_once_all_members_have_the_option(found, kind):
     for node in early:
         reload_with(node, "behaviour 0.4")
     for node in early:
-        wait_until(lambda node=node: any(each.endswith(f"Waiting for node {number_of(last)}")
+        wait_until(lambda node=node: any(f"Waiting for node {number_of(last)} (" in each
                                          for each in node.get("/v1/nodes")["own_warnings"]), 30)
     assert [behaviour_of(node) for node in nodes] == ["0.5"] * 3
     reload_with(last, "behaviour 0.4")

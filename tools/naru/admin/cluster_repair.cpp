@@ -7,6 +7,7 @@
 #include <CLI/CLI.hpp>
 
 #include "tools/naru/admin/lane_commands.hpp"
+#include "tools/naru/admin/member_choice.hpp"
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/confirmation.hpp"
 #include "tools/naru/cli/output.hpp"
@@ -21,14 +22,17 @@ struct RestartOptions {
   Confirmation confirmation;
 };
 
-Outcome run_retire(ControlClient& broker, bool json, const std::string& number) {
+Outcome run_retire(ControlClient& broker, bool json, const std::string& node) {
+  const auto member = choose_member(broker, node);
+  if (!member) return member.error();
   for (std::string printed;; std::this_thread::sleep_for(retire_poll_interval)) {
-    const auto step = broker.call({.method = "POST",
-                                   .path = "/v1/nodes/" + percent_encode(number) + "/retire",
-                                   .limit = repair_call_time});
+    const auto step =
+        broker.call({.method = "POST",
+                     .path = "/v1/nodes/" + std::to_string(member->number) + "/retire",
+                     .limit = repair_call_time});
     if (!step) return step.error();
     if (find_member(*step, "retired") == Json(true)) {
-      print_answer(*step, json, "node " + number + " was retired and stops; disable its service\n");
+      print_answer(*step, json, member->label + " was retired and stops; disable its service\n");
       return ExitCode::done;
     }
     const std::string left = "remaining: " + member_cell(*step, "lanes") + " lanes, " +
@@ -89,15 +93,15 @@ Outcome run_restart_lanes(ControlClient& broker, bool json, const RestartOptions
 }  // namespace
 
 void add_cluster_repair_commands(CLI::App& cluster, Invocation& invocation) {
-  const auto number = std::make_shared<std::string>();
+  const auto node = std::make_shared<std::string>();
   CLI::App& retire = add_api_command(
       cluster, invocation,
       {"retire", "Move everything off a running node, remove it from the cluster and stop it",
-       "cluster retire 3", with_options(run_retire, number),
+       "cluster retire 3", with_options(run_retire, node),
        "Run it on any node. If you interrupt it, run it again to finish, or run naru drain --undo "
        "on\n"
        "that node to keep it.\n"});
-  retire.add_option("number", *number, "The node's number, as naru nodes shows it")->required();
+  retire.add_option("node", *node, "The node's name, address or number")->required();
 
   const auto options = std::make_shared<RestartOptions>();
   CLI::App& restart = add_api_command(

@@ -10,6 +10,7 @@
 
 #include "tools/naru/admin/lane_choice.hpp"
 #include "tools/naru/admin/lane_commands.hpp"
+#include "tools/naru/admin/member_choice.hpp"
 #include "tools/naru/cli/control_client.hpp"
 #include "tools/naru/cli/output.hpp"
 
@@ -21,7 +22,8 @@ constexpr unsigned order_again = 5;  // Looks at which nobody moved anything.
 
 struct Wanted {
   std::vector<std::uint64_t> lanes;
-  std::uint64_t to = 0;
+  std::string node;      // As typed.
+  std::uint64_t to = 0;  // Its number.
   bool share = false;
 };
 
@@ -75,11 +77,14 @@ Result<Progress> ask_progress(ControlClient& broker, const Json& from) {
 Outcome run_move(const Invocation& invocation, Wanted wanted) {
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();
+  const auto member = choose_member(*broker, wanted.node);
+  if (!member) return member.error();
+  wanted.to = member->number;
   auto lanes = read_lanes(*broker);
   if (!lanes) return lanes.error();
   if (wanted.share) wanted.lanes = share_for(wanted.to, *lanes);
   if (wanted.lanes.empty()) {
-    print("node " + std::to_string(wanted.to) + " already has its share of lanes\n");
+    print(member->label + " already has its share of lanes\n");
     return ExitCode::done;
   }
   const Json body{{"lanes", wanted.lanes}, {"to", wanted.to}};
@@ -107,8 +112,8 @@ Outcome run_move(const Invocation& invocation, Wanted wanted) {
                  std::to_string(there) + " of " + std::to_string(wanted.lanes.size()) +
                      " lanes have moved; the others have not. " + progress->failure};
   }
-  print(std::to_string(there) + (there == 1 ? " lane is" : " lanes are") + " on node " +
-        std::to_string(wanted.to) + " now\n");
+  print(std::to_string(there) + (there == 1 ? " lane is" : " lanes are") + " on " + member->label +
+        " now\n");
   return ExitCode::done;
 }
 
@@ -121,7 +126,9 @@ void add_lane_moves(CLI::App& lanes, Invocation& invocation) {
   CLI::Option* numbers =
       command->add_option("lanes", wanted->lanes, "Lane numbers, as shown by naru lanes")
           ->type_name("LANE");
-  command->add_option("--to", wanted->to, "Target node number")->type_name("NODE")->required();
+  command->add_option("--to", wanted->node, "The target node's name, address or number")
+      ->type_name("NODE")
+      ->required();
   command
       ->add_flag("--share", wanted->share,
                  "Move an even share of lanes, from the nodes that lead the most")

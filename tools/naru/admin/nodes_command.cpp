@@ -3,6 +3,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "tools/naru/admin/member_choice.hpp"
 #include "tools/naru/admin/nodes_text.hpp"
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/commands.hpp"
@@ -13,33 +14,34 @@ namespace naru::tools {
 namespace {
 
 struct NodesOptions {
-  std::string forgotten;  // The number of the node to remove, or empty.
+  std::string forgotten;  // The node to remove, or empty.
   bool is_forced = false;
   bool is_wide = false;
   Confirmation confirmation;
 };
 
 Outcome run_forget(ControlClient& broker, const NodesOptions& options) {
-  const std::string& number = options.forgotten;
+  const auto member = choose_member(broker, options.forgotten);
+  if (!member) return member.error();
   const auto meant = options.confirmation.require(
-      broker, "node " + number +
+      broker, member->label +
                   " would be removed permanently; sessions, messages and "
                   "records that no other node has would be lost");
   if (!meant) return meant.error();
-  const auto told = broker.call(
-      {.method = "DELETE",
-       .path = "/v1/nodes/" + percent_encode(number) + (options.is_forced ? "?force=true" : "")});
+  const auto told = broker.call({.method = "DELETE",
+                                 .path = "/v1/nodes/" + std::to_string(member->number) +
+                                         (options.is_forced ? "?force=true" : "")});
   if (!told) return told.error();
   if (told->contains("replicas")) {
     const bool was_forced = find_member(*told, "forced") == Json(true);
-    print("node " + number + " was removed" +
+    print(member->label + " was removed" +
           (was_forced
                ? " by force: the nodes restart, and messages that only lost nodes had stored are "
                  "lost\n"
                : ": its replicas are copied to the other nodes where there are enough of them\n"));
     return ExitCode::done;
   }
-  print("node " + number + " was removed: its " + find_member(*told, "lanes").dump() +
+  print(member->label + " was removed: its " + find_member(*told, "lanes").dump() +
         " lanes restart empty on the other nodes\n");
   return ExitCode::done;
 }
@@ -66,14 +68,14 @@ void add_nodes_command(CLI::App& app, Invocation& invocation) {
   CLI::App& command = add_api_command(app, invocation,
                                       {"nodes", "List cluster members and their problems", "nodes",
                                        with_options(run_nodes, options)});
-  command.add_option("--forget", options->forgotten, "Same as delete NUMBER")->type_name("NUMBER");
+  command.add_option("--forget", options->forgotten, "Same as delete NODE")->type_name("NODE");
   CLI::App& removal = add_api_command(
       command, invocation,
       {"delete", "Remove a permanently lost node", "nodes delete 3",
        with_options(run_nodes, options),
        "Without replication this abandons its data: its lanes restart empty on the other nodes, "
        "and its clients can reconnect.\n"});
-  add_required(removal, "number", options->forgotten, "The node's number");
+  add_required(removal, "node", options->forgotten, "The node's name, address or number");
   for (CLI::App* const each : {&command, &removal}) {
     each->add_flag("--force", options->is_forced,
                    "Remove the node even if the cluster or a lane has no majority without it");

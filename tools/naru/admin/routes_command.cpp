@@ -1,8 +1,10 @@
 // tools/naru/admin/routes_command.cpp: `naru routes`, what other nodes want from this one.
 #include <memory>
+#include <optional>
 
 #include <CLI/CLI.hpp>
 
+#include "tools/naru/admin/member_choice.hpp"
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/output.hpp"
@@ -12,15 +14,19 @@ namespace naru::tools {
 namespace {
 
 struct RoutesOptions {
-  unsigned node = 0;
+  std::optional<std::string> node;
   std::string topic;
   std::uint64_t limit = no_limit;
   bool count = false;
 };
 
-std::string path_of(const RoutesOptions& options) {
+Result<std::string> path_of(ControlClient& broker, const RoutesOptions& options) {
   std::string path = "/v1/routes?";
-  if (options.node != 0) path += "node=" + std::to_string(options.node) + "&";
+  if (options.node) {
+    const auto member = choose_member(broker, *options.node);
+    if (!member) return member.error();
+    path += "node=" + std::to_string(member->number) + "&";
+  }
   if (!options.topic.empty()) path += "topic=" + percent_encode(options.topic) + "&";
   return path;
 }
@@ -31,8 +37,10 @@ Outcome run_routes(ControlClient& broker, bool json, const RoutesOptions& option
                          {{"NODE", "node"}, {"BY CLIENTS", "by_clients"}, {"BY LANES", "by_lanes"}},
                          json);
   }
+  const auto path = path_of(broker, options);
+  if (!path) return path.error();
   return print_pages(
-      broker, {.path = path_of(options), .name = "routes", .limit = options.limit},
+      broker, {.path = *path, .name = "routes", .limit = options.limit},
       {{"FILTER", "filter"}, {"NODE", "node"}, {"CLIENTS", "by_clients"}, {"LANES", "lanes"}},
       json);
 }
@@ -45,9 +53,10 @@ void add_routes_command(CLI::App& app, Invocation& invocation) {
       app, invocation,
       {"routes", "List the topic filters that other nodes subscribe to",
        "routes --topic vehicles/car-0001/telemetry", with_options(run_routes, options)});
-  command.add_option("node", options->node, "List only this node's filters")
-      ->type_name("NUMBER")
-      ->check(CLI::Range(1, 1'023));
+  command
+      .add_option("node", options->node,
+                  "List only this node's filters: its name, address or number")
+      ->type_name("NODE");
   command.add_option("--topic", options->topic, "List only filters that match this topic");
   command.add_option("--limit", options->limit, "List at most this many filters (default: all)")
       ->check(CLI::Range(1, 10'000'000));
