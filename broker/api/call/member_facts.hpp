@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/api/call/node_usage.hpp"
 #include "storage/base/metrics.hpp"
 
 namespace naru::broker {
@@ -36,6 +37,7 @@ struct MemberDetails {
   std::string version;                          // Empty if it has not reported one.
   std::vector<std::string> problems, warnings;  // Of another member: those that only it can see.
   std::optional<std::int64_t> clock_offset;     // Of its system clock, in milliseconds.
+  std::optional<NodeUsage> usage;  // As another member last reported it, while it is linked.
   // Of this node only:
   std::uint64_t wrong_routes = 0;  // Times that its routes for a peer were wrong.
   std::string other_cluster;       // The address of an expected member that is in another cluster.

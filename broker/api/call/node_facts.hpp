@@ -6,9 +6,11 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "broker/api/call/node_usage.hpp"
 #include "broker/session/context/shard_output.hpp"
 #include "broker/sink/sink_facts.hpp"
 #include "broker/sink/source_facts.hpp"
@@ -68,6 +70,7 @@ struct NodeFacts {
   DiskRoom room;
   std::uint64_t memory_used = 0, memory_limit = 0;  // In bytes.
   bool memory_is_high = false;                      // New work is refused for it.
+  std::optional<NodeUsage> usage;
   Bytes command_prefix = "vehicles";
 };
 

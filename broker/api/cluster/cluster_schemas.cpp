@@ -30,6 +30,12 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::cluster_sche
     sent!int Messages sent
     received!int Messages received
     dropped!int Messages dropped)"},
+  {"Usage", "The load of a node", R"(
+    disk_percent!int How full the disk of its data directory is
+    memory_bytes!int The memory that it uses
+    cpu_percent!int Its CPU time in the last few seconds; 100 is one core
+    connections!int Open connections to its MQTT listeners
+    sync_us_p99!int The 99th percentile of its commit times in those seconds; 0 without a commit)"},
   {"Status", "A node's health and totals. Stored items are those of the lanes it leads.", R"(
     node!NodeInfo
     health!Health
@@ -45,6 +51,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::cluster_sche
     spooled_messages!int Messages stored for unreachable nodes
     counters!{int} The counters of the metrics, by short name
     commits!{int} `commits`, `units`, `sync_us_p50` and `sync_us_p99` of the store
+    usage:Usage
     streams![Stream]
     commands!{int} The numbers of `open` and `ended` commands
     listeners![Listener]
@@ -90,6 +97,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::cluster_sche
     differences:[str] The shared settings in which it differs from the responding node
     name:str Its name
     version:str Its release
+    usage:Usage
     clock_offset_ms:signed Positive if its clock is ahead)"},
   {"ClusterState", "The cluster, as the responding node sees it", R"(
     state!ClusterHealth

@@ -37,6 +37,7 @@ Json member_json(const MemberFacts& member) {
   if (!details.name.empty()) json["name"] = details.name;
   if (!details.version.empty()) json["version"] = details.version;
   if (details.clock_offset) json["clock_offset_ms"] = *details.clock_offset;
+  if (details.usage) json["usage"] = usage_json(*details.usage);
   if (member.feature_level_max != 0) json["feature_level_max"] = member.feature_level_max;
   if (!member.settings.differences.empty()) json["differences"] = member.settings.differences;
   return json;
@@ -77,6 +78,12 @@ Json cluster_json(Control& control) {
   return json;
 }
 
+Json usage_json(NodeUsage usage) {
+  Json json;
+  usage.each_field([&json](const char* name, std::uint64_t value) { json[name] = value; });
+  return json;
+}
+
 Json nodes_json(const std::vector<MemberFacts>& members) {
   Json json;
   Json& nodes = json["nodes"] = Json::array();
@@ -111,7 +118,10 @@ Answer list_lanes(Call call) {
 }
 
 Answer list_nodes(Call call) {
-  Json json = nodes_json(call.control->members());
+  std::vector<MemberFacts> members = call.control->members();
+  const auto self = std::ranges::find(members, "self", &MemberFacts::state);
+  if (self != members.end()) self->details.usage = call.control->facts().usage;
+  Json json = nodes_json(members);
   if (!json["nodes"].empty()) {
     const FormatFacts format = call.control->format();
     json["format_version"] = format.version;
@@ -128,7 +138,7 @@ Answer list_nodes(Call call) {
   if (!status) co_return reply(json);
   for (Json& node : json["nodes"]) add_replica_facts(node, *status);
   const ReplicaTally tally = tally_replicas(status);
-  const std::vector<std::string> problems = replication_problems(*status, call.control->members());
+  const std::vector<std::string> problems = replication_problems(*status, members);
   json["replication"] = {{"has_majority", status->has_majority},
                          {"complete", tally.complete},
                          {"degraded", tally.degraded},

@@ -88,6 +88,7 @@ Json status_json(const NodeFacts& facts, std::uint16_t shards, const Scrape& tot
     counters[short_name(row)] = total.counters.*row.member;
   }
   status["commits"] = commits_json(facts.commits);
+  if (facts.usage) status["usage"] = usage_json(*facts.usage);
   Json& streams = status["streams"] = Json::array();
   for (const NodeFacts::Stream& stream : all_streams(facts, lanes.streams)) {
     streams.push_back(stream_json(stream.name, lanes.streams));

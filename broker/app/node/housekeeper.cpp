@@ -156,6 +156,7 @@ void Housekeeper::do_round(std::uint64_t round) {
   resources_.check_disk(membership_.behaviour->in_force());
   resources_.outlook().tick(shards_[0]->context(), control_, membership_.replication != nullptr,
                             clock_.now());
+  resources_.meter().sample(clock_.now(), threads_.committer->stats().commit_times);
   store_.log_guard.check(*store_.kv);
   key_sets_.tick();
   if (!config_.cluster.name.empty() && round % rule_sync_rounds == 1) {

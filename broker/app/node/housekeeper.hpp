@@ -17,6 +17,7 @@
 #include "broker/app/node/cluster_membership.hpp"
 #include "broker/app/node/resource_watch.hpp"
 #include "broker/app/node/rule_watch.hpp"
+#include "broker/app/node/store_threads.hpp"
 #include "broker/app/pipeline/rule_book.hpp"
 #include "broker/app/store/journal_keeper.hpp"
 #include "broker/app/store/node_clock.hpp"
@@ -28,7 +29,8 @@ class Housekeeper {
  public:
   Housekeeper(const Config& config, NodeClock& clock, NodeStore& store, const Shards& shards,
               RuleBook& rules, ResourceWatch& resources, Control& control,
-              const ClusterMembership& membership, KeySetFetcher& key_sets, RuleWatch& rule_watch)
+              const ClusterMembership& membership, KeySetFetcher& key_sets, RuleWatch& rule_watch,
+              const StoreThreads& threads)
       : config_(config),
         clock_(clock),
         store_(store),
@@ -39,6 +41,7 @@ class Housekeeper {
         membership_(membership),
         key_sets_(key_sets),
         rule_watch_(rule_watch),
+        threads_(threads),
         journal_(clock.system(), store, shards) {}
 
   void start();
@@ -66,6 +69,7 @@ class Housekeeper {
   const ClusterMembership& membership_;
   KeySetFetcher& key_sets_;
   RuleWatch& rule_watch_;
+  const StoreThreads& threads_;
   JournalKeeper journal_;
   RateLimit flush_lines_{Seconds{600}};
   struct {

@@ -85,10 +85,17 @@ class Node {
                      routes_, rules_, bridges_, sinks_,   sources_,   reloader_};
   Reloader reloader_;
   NodeControl control_{status_, shards_, rules_, sinks_, reloader_};
-  Housekeeper housekeeper_{config_,           clock_,      store_,
-                           shards_,           rules_,      resources_,
-                           control_,          membership_, access_.key_sets(),
-                           status_.rule_watch};
+  Housekeeper housekeeper_{config_,
+                           clock_,
+                           store_,
+                           shards_,
+                           rules_,
+                           resources_,
+                           control_,
+                           membership_,
+                           access_.key_sets(),
+                           status_.rule_watch,
+                           threads_};
   Pulse pulse_;
   bool is_stopped_ = false;
 };

@@ -238,6 +238,7 @@ NodeFacts NodeStatus::gather() const {
   facts.memory_used = resources.memory().used();
   facts.memory_limit = resources.memory().limit();
   facts.memory_is_high = resources.memory().is_high();
+  facts.usage = resources.usage();
   facts.command_prefix = config.command_prefix;
   return facts;
 }

@@ -20,6 +20,15 @@ void ResourceWatch::check_memory() {
   if (has_changed) notify_shards();
 }
 
+NodeUsage ResourceWatch::usage() const {
+  NodeUsage usage;
+  usage.disk_percent = static_cast<std::uint64_t>(disk_.percent());
+  usage.memory_bytes = memory_.used();
+  usage.connections = static_cast<std::uint64_t>(limiter_.open());
+  meter_.add_to(usage);
+  return usage;
+}
+
 void ResourceWatch::notify_shards() {
   post_to_all(shards_, [space = disk_.room(), is_low = memory_.is_high()](ShardCore& core) {
     core.set_room(space, is_low);

@@ -10,6 +10,7 @@
 
 #include "broker/app/access/connection_door.hpp"
 #include "broker/app/node/disk_outlook.hpp"
+#include "broker/app/node/usage_meter.hpp"
 #include "broker/app/store/disk_watch.hpp"
 #include "broker/app/store/memory_watch.hpp"
 #include "broker/shard/loop/shards.hpp"
@@ -29,6 +30,8 @@ class ResourceWatch {
   // Notices only that there is less space, so calling it after every commit cannot cause flapping.
   void check_disk_for_less();
   void check_memory();
+  UsageMeter& meter() { return meter_; }
+  NodeUsage usage() const;
 
   const DiskWatch& disk() const { return disk_; }
   DiskOutlook& outlook() { return outlook_; }
@@ -44,6 +47,7 @@ class ResourceWatch {
   DiskWatch disk_;
   DiskOutlook outlook_;
   MemoryWatch memory_;
+  UsageMeter meter_;
 };
 
 }  // namespace naru::broker

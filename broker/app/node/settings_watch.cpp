@@ -33,6 +33,10 @@ MemberDetails details_in(const Json& body) {
     if (node.value("state", "") != "self") continue;
     details.version = node.value("version", "");
     details.name = node.value("name", "");
+    if (!node.contains("usage")) continue;
+    details.usage.emplace().each_field([&](const char* name, std::uint64_t& value) {
+      value = node.at("usage").value(name, value);
+    });
   }
   return details;
 }
@@ -103,6 +107,7 @@ void SettingsWatch::add_to(std::vector<MemberFacts>& members) const {
       if (member.details.name.empty()) member.details.name = found->second.name;
       if (member.linked) member.details.problems = found->second.problems;
       if (member.linked) member.details.warnings = found->second.warnings;
+      if (member.linked) member.details.usage = found->second.usage;
     }
     if (member.state == "self") {
       member.details.version = build_name();

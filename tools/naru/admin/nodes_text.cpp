@@ -1,6 +1,8 @@
 // tools/naru/admin/nodes_text.cpp
 #include "tools/naru/admin/nodes_text.hpp"
 
+#include "tools/naru/admin/usage_text.hpp"
+
 namespace naru::tools {
 namespace {
 
@@ -19,8 +21,9 @@ std::string laneless_text(const Json& answer) {
     const bool is_there =
         find_member(node, "number") != Json(0) && state != "left" && state != "dead";
     if (!is_there || find_member(node, "lanes") != Json(0)) continue;
-    text += "node " + member_cell(node, "number") +
-            " leads no lanes: it joined later or was drained; assign some with `naru lanes move`\n";
+    text +=
+        "node " + member_cell(node, "number") + " (" + name_or_address(node) +
+        ") leads no lanes: it joined later or was drained; assign some with `naru lanes move`\n";
   }
   return text;
 }
@@ -66,7 +69,9 @@ std::string nodes_text(const Json& answer, Shape shape, bool is_wide) {
                 " is held back by the nodes " + cell(holders) +
                 ": they are unreachable, run an earlier release or have max_format_version\n";
   }
-  return table.text(shape) + laneless_text(answer) + problems;
+  std::string usage = shape == Shape::tabs ? "" : usage_table(nodes);
+  if (!usage.empty()) usage.insert(0, "\n");
+  return table.text(shape) + usage + laneless_text(answer) + problems;
 }
 
 }  // namespace naru::tools

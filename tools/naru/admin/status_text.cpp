@@ -4,12 +4,12 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
-#include <cstdio>
 #include <initializer_list>
 #include <map>
 #include <string_view>
 
 #include "storage/base/behaviour.hpp"
+#include "tools/naru/admin/usage_text.hpp"
 #include "tools/naru/cli/time_argument.hpp"
 
 namespace naru::tools {
@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::size_t status_columns = 100;
 constexpr std::size_t status_label_columns = 11;
-// Rows for each of streams, sinks and bridges. With the 12 other rows this makes 24.
+// Rows for each of streams, sinks and bridges. With about 12 other rows this makes 24.
 constexpr std::size_t status_list_rows_max = 4;
 
 // A counter in the status, and the words that follow its value.
@@ -35,21 +35,6 @@ std::uint64_t read_status_count(const Json& object, std::string_view path) {
 
 std::string format_status_seconds(std::uint64_t seconds) {
   return format_duration(Seconds{static_cast<std::int64_t>(seconds)});
-}
-
-std::string format_one_decimal(double value) {
-  std::array<char, 32> text{};
-  std::snprintf(text.data(), text.size(), "%.1f", value);
-  return text.data();
-}
-
-std::string format_status_bytes(std::uint64_t bytes) {
-  if (bytes < 1024) return std::to_string(bytes) + " B";
-  constexpr std::array<std::string_view, 4> units = {" KiB", " MiB", " GiB", " TiB"};
-  double value = static_cast<double>(bytes) / 1024;
-  std::size_t unit = 0;
-  for (; value >= 1024 && unit + 1 < units.size(); ++unit) value /= 1024;
-  return format_one_decimal(value).append(units[unit]);
 }
 
 // Appends `item` to a comma-separated list. An empty item is skipped.
@@ -117,6 +102,7 @@ std::string summarize_members(const Json& nodes) {
     ++by_state[state == "self" ? "alive" : state];
     if (state != "self") continue;
     self.append("; this is node ").append(member_cell(node, "number"));
+    if (node.contains("address")) self.append(" (").append(name_or_address(node)).append(")");
     self.append(", leader of ").append(member_cell(node, "lanes")).append(" lanes");
   }
   std::string text;
@@ -124,6 +110,16 @@ std::string summarize_members(const Json& nodes) {
     append_status_item(text, std::to_string(count).append(" ").append(state));
   }
   return text + self;
+}
+
+// Appends a row for each member, or one for a node without a cluster.
+void append_usage_rows(std::string& out, const Json& status, const Json& nodes) {
+  const Json members = find_member(nodes, "nodes");
+  if (members.empty()) append_status_row(out, "usage", usage_text(status));
+  for (const Json& node : members) {
+    if (const std::string text = usage_text(node); !text.empty())
+      append_status_row(out, "usage", name_or_address(node) + ": " + text);
+  }
 }
 
 std::string summarize_listeners(const Json& status) {
@@ -265,6 +261,7 @@ std::string status_text(const Json& status, const Json& nodes) {
     if (cluster.contains("notice"))
       append_status_row(out, "notice", member_cell(cluster, "notice"));
   }
+  append_usage_rows(out, status, nodes);
   append_status_row(out, "listeners", summarize_listeners(status));
   append_status_row(out, "clients", summarize_clients(status));
   append_status_row(out, "received", summarize_rate(status, "counters.publishes_in"));

@@ -3,7 +3,7 @@
 // Renders the summary that `naru status` prints on a terminal.
 //
 // Sans-IO: the broker's responses go in, text comes out. Runs on the one thread of naru.
-// Bounded by: the number of problems; every other part has a fixed number of rows.
+// Bounded by: the numbers of problems and members; every other part has a fixed number of rows.
 #pragma once
 
 #include <string>

@@ -41,8 +41,8 @@ TEST_CASE("Who joined when all lanes had a home is said to have none", "[tools][
   late["nodes"][1]["lanes"] = 0;
   CHECK(laneless_text(answer()).empty());
   CHECK(laneless_text(late) ==
-        "node 2 leads no lanes: it joined later or was drained; assign some with `naru lanes "
-        "move`\n");
+        "node 2 (10.0.0.12:7883) leads no lanes: it joined later or was drained; assign some with "
+        "`naru lanes move`\n");
   CHECK(nodes_text(late, Shape::tabs).find(laneless_text(late)) != std::string::npos);
   late["nodes"][1]["state"] = "left";
   CHECK(laneless_text(late).empty());

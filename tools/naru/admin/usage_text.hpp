@@ -1,0 +1,27 @@
+// tools/naru/admin/usage_text.hpp
+//
+// Formats the load of a node for `naru status` and `naru nodes`.
+//
+// Sans-IO. Runs on the one thread of naru.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "tools/naru/cli/output.hpp"
+
+namespace naru::tools {
+
+// Returns "512 B" or "1.5 MiB".
+std::string format_status_bytes(std::uint64_t bytes);
+std::string format_one_decimal(double value);
+
+// `node` is a status, or an entry of the list of nodes.
+// Returns "disk 12 %, memory 40.0 MiB, ...", or an empty string if the node has reported no usage.
+std::string usage_text(const Json& node);
+// Returns a row for each node that has reported its usage, or an empty string if none has.
+std::string usage_table(const Json& nodes);
+// Returns the node's name, or its address if it has none.
+std::string name_or_address(const Json& node);
+
+}  // namespace naru::tools
