@@ -83,6 +83,8 @@ Answer answer_fleet_peer(Call call) {
 constexpr auto rows = std::to_array<RouteRow>({
   {"GET", "v1/status", get_status, Role::viewer,
    {"getStatus", "Show this node's status", "Status"}},
+  {"GET", "v1/totals", get_totals, Role::viewer,
+   {"getTotals", "Count the sessions, records and commands of all nodes", "Totals"}},
   {"GET", "v1/health/live", get_live, Role::none,
    {"getLiveness", "Check that the process runs", "Liveness"}},
   {"GET", "v1/health/ready", get_ready, Role::none,

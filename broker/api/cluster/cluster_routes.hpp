@@ -6,6 +6,7 @@
 namespace naru::broker {
 
 Answer get_status(Call call);
+Answer get_totals(Call call);
 Answer get_live(Call call);
 Answer get_ready(Call call);
 Answer list_nodes(Call call);

@@ -60,6 +60,15 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::cluster_sche
     cluster:ClusterState
     bridges:[Bridge]
     sinks:[Sink])"},
+  {"Totals", "The sums of all nodes", R"(
+    connections!int Open MQTT connections
+    sessions!int Persistent sessions
+    sessions_connected!int Persistent sessions with a connection
+    queued_messages!int Messages in the queues of sessions
+    delayed_messages!int Delayed publishes that are pending
+    streams![Stream]
+    commands!{int} The numbers of `open` and `ended` commands
+    +Gaps)"},
   {"Sample", "The cluster's traffic in one interval", R"(
     at!int The time of the sample
     connections!int Open MQTT connections

@@ -53,6 +53,7 @@ ROUTES_BY_ROLE = {
         GET /v1/rules/{rule}
         GET /v1/sinks
         GET /v1/status
+        GET /v1/totals
         GET /v1/streams
         GET /v1/streams/{stream}
         GET /v1/streams/{stream}/consumers

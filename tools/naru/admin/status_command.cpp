@@ -11,12 +11,31 @@
 namespace naru::tools {
 namespace {
 
+// The status is still useful without the totals, which an earlier release does not have.
+void add_cluster_totals(ControlClient& broker, Json& status) {
+  if (!status.contains("cluster")) return;
+  const auto totals = broker.get("/v1/totals");
+  if (totals) status["totals"] = *totals;
+}
+
+// Returns the sinks with the counts of all nodes, or null. A gap would only repeat the wait.
+Json fetch_cluster_sinks(ControlClient& broker, const Json& status) {
+  const Json totals = find_member(status, "totals");
+  if (!totals.is_object() || totals.contains("missing") || find_member(status, "sinks").empty())
+    return {};
+  const auto sinks = broker.get("/v1/sinks");
+  return sinks && !sinks->contains("missing") ? find_member(*sinks, "sinks") : Json();
+}
+
 Outcome run_status(ControlClient& broker, bool json) {
-  const auto status = broker.get("/v1/status");
+  auto status = broker.get("/v1/status");
   if (!status) return status.error();
+  add_cluster_totals(broker, *status);
   if (output_shape(json) == Shape::aligned) {
     // The status is still useful without the members.
     const auto nodes = broker.get("/v1/nodes");
+    if (const Json sinks = fetch_cluster_sinks(broker, *status); sinks.is_array())
+      (*status)["totals"]["sinks"] = sinks;
     print(status_text(*status, nodes ? *nodes : Json()));
   } else {
     print_leaves(*status, json);

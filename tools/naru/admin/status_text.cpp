@@ -144,8 +144,6 @@ std::string summarize_clients(const Json& status) {
   append_status_item(
       text, list_nonzero(status, {{"sessions", "persistent sessions", "persistent session"}}));
   if (sessions > online) text += " (" + std::to_string(sessions - online) + " offline)";
-  append_status_item(text,
-                     list_nonzero(status, {{"subscriptions", "subscriptions", "subscription"}}));
   return text;
 }
 
@@ -229,18 +227,70 @@ constexpr std::array status_lists = {
     StatusList{"bridges", "bridge", summarize_bridge, "naru --json status"},
 };
 
-void append_status_list(std::string& out, const Json& status, const StatusList& list) {
+void append_status_list(std::string& out, const Json& status, const StatusList& list,
+                        std::string_view scope) {
   const Json items = find_member(status, list.path);
   if (!items.is_array()) return;
   const std::size_t shown =
       items.size() <= status_list_rows_max ? items.size() : status_list_rows_max - 1;
   for (std::size_t i = 0; i < shown; ++i) {
     std::string text = member_cell(items[i], "name");
-    append_status_row(out, list.label, text.append(": ").append(list.summarize(items[i])));
+    append_status_row(out, list.label,
+                      text.append(": ").append(list.summarize(items[i])).append(scope));
   }
   if (shown == items.size()) return;
   std::string rest = "and " + std::to_string(items.size() - shown) + " more: see `";
   append_status_row(out, "", rest.append(list.command).append("`"));
+}
+
+// Says which share of the cluster the counts lack. Empty if they are complete.
+std::string summarize_gaps(const Json& status, const Json& nodes) {
+  if (!status.contains("cluster")) return {};
+  if (!status.contains("totals")) return "the counts below are only those of this node";
+  const std::uint64_t lanes = read_status_count(status, "totals.missing_lanes");
+  if (lanes == 0) return {};
+  const Json missing = find_member(status, "totals.missing");
+  std::string names;
+  for (const Json& node : find_member(nodes, "nodes")) {
+    if (std::count(missing.begin(), missing.end(), find_member(node, "number")) != 0)
+      append_status_item(names, name_or_address(node));
+  }
+  return "the counts below lack " + std::to_string(lanes) + " of 256 lanes" +
+         (names.empty() ? "" : "; no answer from " + names);
+}
+
+// Appends the counts of the cluster where there are totals, and marks those of this node.
+void append_count_rows(std::string& out, const Json& status) {
+  const Json totals = find_member(status, "totals");
+  Json counts = status;
+  if (totals.is_object()) counts.update(totals);
+  const std::string own_scope = totals.is_object() ? " (this node)" : "";
+  const auto own = [&](const std::string& text) { return text.empty() ? text : text + own_scope; };
+  std::string clients = summarize_clients(counts);
+  append_status_item(
+      clients, own(list_nonzero(status, {{"subscriptions", "subscriptions", "subscription"}})));
+  append_status_row(out, "clients", clients);
+  append_status_row(out, "received", own(summarize_rate(status, "counters.publishes_in")));
+  append_status_row(out, "sent", own(summarize_rate(status, "counters.deliveries_out")));
+  append_status_row(out, "dropped", own(summarize_drops(status)));
+  append_status_row(
+      out, "denied",
+      own(list_nonzero(status, {{"counters.denied_connects", "connects", "connect"},
+                                {"counters.denied_publishes", "publishes", "publish"},
+                                {"counters.denied_subscribes", "subscriptions", "subscription"},
+                                {"counters.denied_deliveries", "deliveries", "delivery"}})));
+  std::string stored = list_nonzero(counts, {{"queued_messages", "queued"}});
+  append_status_item(stored, own(list_nonzero(status, {{"retained", "retained"}})));
+  append_status_item(stored, list_nonzero(counts, {{"delayed_messages", "delayed"}}));
+  append_status_item(stored,
+                     own(list_nonzero(status, {{"spooled_messages", "spooled for other nodes"}})));
+  append_status_row(out, "stored", stored);
+  for (const StatusList& list : status_lists)
+    append_status_list(out, counts, list, totals.contains(list.path) ? "" : own_scope);
+  append_status_row(
+      out, "commands",
+      list_nonzero(counts, {{"commands.open", "pending"}, {"commands.ended", "finished"}}));
+  append_status_row(out, "commits", own(summarize_commits(status)));
 }
 
 }  // namespace
@@ -263,26 +313,8 @@ std::string status_text(const Json& status, const Json& nodes) {
   }
   append_usage_rows(out, status, nodes);
   append_status_row(out, "listeners", summarize_listeners(status));
-  append_status_row(out, "clients", summarize_clients(status));
-  append_status_row(out, "received", summarize_rate(status, "counters.publishes_in"));
-  append_status_row(out, "sent", summarize_rate(status, "counters.deliveries_out"));
-  append_status_row(out, "dropped", summarize_drops(status));
-  append_status_row(
-      out, "denied",
-      list_nonzero(status, {{"counters.denied_connects", "connects", "connect"},
-                            {"counters.denied_publishes", "publishes", "publish"},
-                            {"counters.denied_subscribes", "subscriptions", "subscription"},
-                            {"counters.denied_deliveries", "deliveries", "delivery"}}));
-  append_status_row(out, "stored",
-                    list_nonzero(status, {{"queued_messages", "queued"},
-                                          {"retained", "retained"},
-                                          {"delayed_messages", "delayed"},
-                                          {"spooled_messages", "spooled for other nodes"}}));
-  for (const StatusList& list : status_lists) append_status_list(out, status, list);
-  append_status_row(
-      out, "commands",
-      list_nonzero(status, {{"commands.open", "pending"}, {"commands.ended", "finished"}}));
-  append_status_row(out, "commits", summarize_commits(status));
+  append_status_row(out, "partial", summarize_gaps(status, nodes));
+  append_count_rows(out, status);
   return out;
 }
 
