@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cluster/net/addresses.hpp"
+#include "storage/base/log.hpp"
 
 namespace naru::cluster {
 
@@ -140,6 +141,12 @@ void Peers::admit(const Caller& caller, const Hello& hello) {
   Links* const links = hello.node < shared_.self.self ? find(hello.node) : nullptr;
   if (links == nullptr) {
     ++shared_.counts.unknown_callers;
+    // The link of a starting node can arrive before its gossip. The node dials again.
+    if (hello.node < shared_.self.self && hello.cluster == shared_.self.cluster) {
+      if (!shared_.log_limit.ask(to_text(hello.node), shared_.clock.now()).pass) return;
+      return log(Severity::notice, "peer_early",
+                 {{"address", caller.address}, {"node", to_text(hello.node)}});
+    }
     return shared_.log_refused(caller.address,
                                "not a member of the cluster: " + to_text(hello.node));
   }

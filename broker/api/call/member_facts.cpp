@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "cluster/lanes/directory.hpp"
+
 namespace naru::broker {
 
 namespace {
@@ -74,6 +76,10 @@ std::string problem_of(const std::vector<MemberFacts>& members, const MemberFact
   // Who wants a message there cannot be known.
   text += member.state == "unknown" ? "has not been seen since this node started"
                                     : "has no link to this node";
+  const auto goes_on_without_it = [](const MemberFacts& each) {
+    return each.feature_level >= cluster::replicated_level && !each.details.is_paused;
+  };
+  if (std::ranges::any_of(members, goes_on_without_it)) return text;
   text += ": QoS 1 and 2 publishes on this node wait for it";
   return member.lanes.empty() ? text : text + ", as do " + lanes_of(member);
 }
@@ -158,7 +164,8 @@ std::string other_cluster_problem(const std::string& address) {
          "start the stopped nodes";
 }
 
-std::vector<std::string> member_problems(const std::vector<MemberFacts>& members) {
+std::vector<std::string> member_problems(const std::vector<MemberFacts>& members,
+                                         bool is_starting) {
   std::vector<std::string> problems;
   if (std::string problem = key_problem(members); !problem.empty()) {
     problems.push_back(std::move(problem));
@@ -184,7 +191,7 @@ std::vector<std::string> member_problems(const std::vector<MemberFacts>& members
                          ". Each node applies its own; make them the same on all nodes");
     }
     std::string problem = problem_of(members, member);
-    if (problem.empty()) continue;
+    if (problem.empty() || is_starting) continue;
     if (2 * seen < all) {
       problem += ". This node reaches " + std::to_string(seen) + " of " + std::to_string(all) +
                  ", so it may be on the minority side of a network partition";

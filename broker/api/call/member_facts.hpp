@@ -94,7 +94,9 @@ inline constexpr std::string_view unreplicated_notice =
     "this cluster is unreplicated: each lane has one copy, which is lost with its node's disk. "
     "With three members, run naru cluster upgrade";
 // One sentence for each member that this node cannot work with, and what waits for it.
-std::vector<std::string> member_problems(const std::vector<MemberFacts>& members);
+// With `is_starting`, this node has had no time to reach the members, so none is called missing.
+std::vector<std::string> member_problems(const std::vector<MemberFacts>& members,
+                                         bool is_starting = false);
 
 struct MemberTally {  // By state; this node is alive.
   std::uint64_t alive = 0, suspect = 0, dead = 0, left = 0, unknown = 0;

@@ -63,6 +63,28 @@ std::string lanes_text(std::uint64_t count) {
   return std::to_string(count) + " of " + std::to_string(cluster::lane_count) + " lanes";
 }
 
+// A failover looks like a handover for as long as the lost member still counts as linked.
+bool is_whole(const LaneStatus& lane, const std::vector<MemberFacts>& members) {
+  const auto is_well = [](const MemberFacts& each) {
+    return each.state == "self" || (each.linked && each.state == "alive");
+  };
+  return lane.is_complete || (lane.is_handed_over && std::ranges::all_of(members, is_well));
+}
+
+// Counts a lane in a handover as complete, and one in a short election as degraded.
+ReplicaTally tally_faults(const ReplicationStatus& status,
+                          const std::vector<MemberFacts>& members) {
+  ReplicaTally tally;
+  for (const LaneStatus& lane : lanes_in(status)) {
+    if (is_whole(lane, members)) {
+      ++tally.complete;
+    } else {
+      ++(lane.leader != 0 || lane.is_electing ? tally.degraded : tally.leaderless);
+    }
+  }
+  return tally;
+}
+
 bool follows_plan(const ReplicationStatus& status) {
   return status.are_roles_known && !status.awaits_handover &&
          std::ranges::all_of(status.groups, &LaneStatus::is_complete);
@@ -126,6 +148,10 @@ std::string_view cluster_state(const std::vector<MemberFacts>& members,
 
 std::vector<std::string> replication_problems(const ReplicationStatus& status,
                                               const std::vector<MemberFacts>& members) {
+  if (status.is_starting)
+    return {
+        "this node has just started, and its replicas are behind until it reaches a majority of "
+        "the cluster"};
   if (!status.has_majority) return {minority_problem(status)};
   std::vector<std::string> problems;
   problems.reserve(status.slow_disks.size());
@@ -134,7 +160,7 @@ std::vector<std::string> replication_problems(const ReplicationStatus& status,
                        " has been slow, so other nodes lead its lanes until it "
                        "stays fast; check that disk, and what else writes to it");
   }
-  const ReplicaTally tally = tally_replicas(status);
+  const ReplicaTally tally = tally_faults(status, members);
   if (tally.leaderless != 0) {
     problems.push_back(lanes_text(tally.leaderless) +
                        " have no leader, so their sessions, streams and commands are unavailable; "
@@ -166,7 +192,8 @@ std::vector<std::string> replication_problems(const ReplicationStatus& status,
         "lanes have fewer than three replicas, so the loss of a node can lose data; a replicated "
         "cluster needs three nodes, or two and a witness");
   }
-  if (problems.empty() && !status.groups[cluster::cluster_log].is_complete) {
+  const LaneStatus& own_log = status.groups[cluster::cluster_log];
+  if (problems.empty() && !is_whole(own_log, members)) {
     problems.emplace_back("the cluster's own log lacks a leader or a replica");
   }
   if (problems.empty() && !status.are_roles_known) {

@@ -84,7 +84,7 @@ Json usage_json(NodeUsage usage) {
   return json;
 }
 
-Json nodes_json(const std::vector<MemberFacts>& members) {
+Json nodes_json(const std::vector<MemberFacts>& members, bool is_starting) {
   Json json;
   Json& nodes = json["nodes"] = Json::array();
   for (const MemberFacts& member : members) nodes.push_back(member_json(member));
@@ -92,7 +92,7 @@ Json nodes_json(const std::vector<MemberFacts>& members) {
     if (member.feature_level != 0) json["feature_level"] = member.feature_level;
     if (!member.settings.digests.empty()) json["settings"] = member.settings.digests;
   }
-  json["problems"] = member_problems(members);
+  json["problems"] = member_problems(members, is_starting);
   return json;
 }
 
@@ -121,7 +121,8 @@ Answer list_nodes(Call call) {
   std::vector<MemberFacts> members = call.control->members();
   const auto self = std::ranges::find(members, "self", &MemberFacts::state);
   if (self != members.end()) self->details.usage = call.control->facts().usage;
-  Json json = nodes_json(members);
+  const std::optional<ReplicationStatus> status = call.control->replication();
+  Json json = nodes_json(members, status && status->is_starting);
   if (!json["nodes"].empty()) {
     const FormatFacts format = call.control->format();
     json["format_version"] = format.version;
@@ -134,7 +135,6 @@ Answer list_nodes(Call call) {
     json["own_warnings"] = call.control->own_warnings();
     json["cluster"] = cluster_json(*call.control);
   }
-  const std::optional<ReplicationStatus> status = call.control->replication();
   if (!status) co_return reply(json);
   for (Json& node : json["nodes"]) add_replica_facts(node, *status);
   const ReplicaTally tally = tally_replicas(status);

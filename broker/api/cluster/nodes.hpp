@@ -17,6 +17,6 @@ class Control;
 // The field `cluster` of the status and of the list of nodes.
 Json cluster_json(Control& control);
 Json usage_json(NodeUsage usage);
-Json nodes_json(const std::vector<MemberFacts>& members);
+Json nodes_json(const std::vector<MemberFacts>& members, bool is_starting = false);
 
 }  // namespace naru::broker

@@ -38,6 +38,22 @@ void write_row(const std::string& directory, const ClusterRow& row) {
   std::abort();
 }
 
+bool has_retired(const cluster::MemberRole& role) {
+  return role.is_retiring() && !role.is_abandoned && !role.is_away;
+}
+
+// A retired node has handed over all its data first.
+void log_removal(bool is_retired) {
+  if (is_retired) {
+    log(Severity::notice, "given up by the cluster",
+        {{"why", "this node was retired, and the other nodes have its data"}});
+    return;
+  }
+  log(Severity::error, "given up by the cluster",
+      {{"why", "other nodes now lead its lanes"},
+       {"remedy", "this node was removed; " + Bytes{given_up_remedy}}});
+}
+
 }  // namespace
 
 ClusterView first_view(const cluster::Directory& directory, const NodeId& self,
@@ -100,13 +116,15 @@ void NodeCluster::on_directory(const cluster::Directory& directory) {
   finder_.know(directory, self_);
   if (!liveness_.is_started()) return;
   if (member(self_) == nullptr) {
-    log(Severity::error, "given up by the cluster",
-        {{"why", "other nodes now lead its lanes"},
-         {"remedy", "this node was removed; " + Bytes{given_up_remedy}}});
-    note_facts();
     const LaneControl* const control =
         replication_ != nullptr ? static_cast<LaneControl*>(replication_) : lanes();
-    return raise_after(context_, control->moving().draining ? restart_delay : Millis{0}, SIGTERM);
+    const bool is_draining = control->moving().draining;
+    const MemberNumber number = directory.find(self_)->number;
+    log_removal(directory.is_replicated()
+                    ? has_retired(directory.roles[number - 1u])
+                    : is_draining && std::ranges::count(states().homes(), number) == 0);
+    note_facts();
+    return raise_after(context_, is_draining ? restart_delay : Millis{0}, SIGTERM);
   }
   if (directory.is_replicated()) return on_replicated_directory(directory);
   const std::vector<MemberNumber> homes = states().homes();

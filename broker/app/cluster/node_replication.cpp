@@ -24,8 +24,10 @@ NodeReplication::NodeReplication(boost::asio::io_context& context,
     : context_(context),
       store_(store),
       shards_(shards),
+      transitions_(settings.raft.election_timeout),
       recovery_(std::make_unique<ReplicaRecovery>(*this, settings, store.horizon, routes)) {
   shared_.status.groups.resize(cluster::group_count);
+  shared_.status.is_starting = true;
   writing_.release = std::make_unique<boost::asio::steady_timer>(context_);
 }
 
@@ -220,6 +222,7 @@ void NodeReplication::fail(const Error& error) {
 
 void NodeReplication::follow_status() {
   ReplicationStatus status = core_->status();
+  transitions_.mark(status, now());
   events_.follow(status);
   steer_clients(status);
   const std::lock_guard lock{mutex_};

@@ -20,6 +20,7 @@
 #include "broker/app/cluster/frame_links.hpp"
 #include "broker/app/cluster/lane_carrier.hpp"
 #include "broker/app/cluster/replication_events.hpp"
+#include "broker/app/cluster/transition_watch.hpp"
 #include "broker/replication/replication.hpp"
 
 namespace naru::broker {
@@ -145,6 +146,7 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
   Writing writing_;
   Clients clients_;
   ReplicationEvents events_;
+  TransitionWatch transitions_;
   std::unique_ptr<ReplicaRecovery> recovery_;  // Until start().
   std::unique_ptr<Replication> core_;
   std::unique_ptr<FrameLinks> frames_;

@@ -121,8 +121,10 @@ bool awaits_member_names(const NodeStatus& node) {
 
 std::vector<std::string> gather_problems(const NodeStatus& node) {
   std::vector<std::string> problems = gather_own_problems(node);
-  std::ranges::move(member_problems(node.membership.members()), std::back_inserter(problems));
-  if (const auto status = node.membership.status()) {
+  const auto status = node.membership.status();
+  std::ranges::move(member_problems(node.membership.members(), status && status->is_starting),
+                    std::back_inserter(problems));
+  if (status) {
     std::ranges::move(replication_problems(*status, node.membership.members()),
                       std::back_inserter(problems));
     if (awaits_member_names(node))

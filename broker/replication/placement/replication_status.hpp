@@ -21,6 +21,10 @@ struct LaneStatus {
 
   cluster::raft::Index applied = 0;    // By this node's copy of the lane; 0 if it has none.
   cluster::raft::Index committed = 0;  // As far as this node knows.
+
+  // Set by TransitionWatch, and only for what operators are shown.
+  bool is_electing = false;     // It has no leader, but a majority, and has not waited long.
+  bool is_handed_over = false;  // It was complete, and only its leader is changing.
   bool operator==(const LaneStatus&) const = default;
 };
 
@@ -64,6 +68,7 @@ struct ReplicationStatus {
   cluster::raft::Term highest_term = 0;  // Of all groups.
   ReplicationCounts counts{};
   std::vector<cluster::MemberNumber> slow_disks{};  // See DiskPace.
+  bool is_starting = false;  // Set by TransitionWatch until the first majority, for a few seconds.
   bool operator==(const ReplicationStatus&) const = default;
 };
 
