@@ -82,11 +82,12 @@ void add_help_command(CLI::App& app, Invocation& invocation) {
 
 void add_commands(CLI::App& app, Invocation& invocation) {
   using Add = void (*)(CLI::App&, Invocation&);
+  std::vector<std::pair<CLI::App*, const char*>> headings;
   const auto add_task = [&](const char* heading, std::initializer_list<Add> adders) {
     const std::size_t earlier = app.get_subcommands({}).size();
     for (const Add add : adders) add(app, invocation);
     const std::vector<CLI::App*> all = app.get_subcommands({});
-    for (CLI::App* const added : std::span{all}.subspan(earlier)) added->group(heading);
+    for (CLI::App* const added : std::span{all}.subspan(earlier)) headings.emplace_back(added, heading);
   };
   add_task("Support devices", {add_devices_command, add_history_commands, add_cmd_command,
                                add_campaign_command, add_held_command});
@@ -104,6 +105,8 @@ void add_commands(CLI::App& app, Invocation& invocation) {
            {add_demo_command, add_fleet_command, add_bench_command, add_drill_command});
   add_task("Help", {add_completion_command, add_help_command});
   add_common_verbs(app);
+  // A subcommand that is added later would inherit the heading.
+  for (const auto& [command, heading] : headings) command->group(heading);
 }
 
 int run(int argc, char** argv) {
@@ -129,7 +132,7 @@ int run(int argc, char** argv) {
   app.fallthrough();
   add_commands(app, invocation);
   try {
-    app.parse(argc, argv);
+    parse_command_line(app, argc, argv);
   } catch (const CLI::ParseError& error) {
     return end_of_parsing(app, error);
   }

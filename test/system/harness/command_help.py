@@ -20,5 +20,5 @@ def find_commands(command="naru"):
     """Returns a command and all its subcommands."""
     listing = read_help(command).partition("\nOptions:\n")[2].partition("\n\n")[2]
     sections = re.findall(r"^[A-Z][\w ,]+:\n((?:  .*\n)+)", listing, re.MULTILINE)
-    names = re.findall(r"^  ([a-z][\w-]*)(?:, \w+)?  ", "".join(sections), re.MULTILINE)
+    names = re.findall(r"^  ([a-z][\w-]*)(?:, \w+)* +[A-Z]", "".join(sections), re.MULTILINE)
     return [command, *(each for name in names for each in find_commands(f"{command} {name}"))]

@@ -62,7 +62,8 @@ void describe(const CLI::App& app, const std::string& path, const std::string& e
       continue;
     }
     for (const std::string& alias : each->get_aliases()) {
-      words += " " + alias;
+      // A singular beside its plural would only make each completion ambiguous.
+      if (alias + "s" != name && alias != name + "s" && alias != "ls") words += " " + alias;
       cases.steps += "      \"" + path + "/" + alias + "\") path=\"" + inner + "\" ;;\n";
     }
     cases.steps += "      \"" + path + "/" + name + "\") path=\"" + inner + "\" ;;\n";

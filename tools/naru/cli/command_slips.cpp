@@ -19,13 +19,6 @@ std::vector<std::string_view> command_names(const CLI::App& app) {
   return names;
 }
 
-// Returns the last command that was named. The missing or unknown word comes after it.
-CLI::App& last_named(CLI::App& app) {
-  CLI::App* last = &app;
-  while (!last->get_subcommands().empty()) last = last->get_subcommands().back();
-  return *last;
-}
-
 std::string no_such_option(const CLI::App& command, const std::string& word) {
   std::vector<std::string_view> known;
   for (const CLI::App* each = &command; each != nullptr; each = each->get_parent()) {
@@ -43,6 +36,12 @@ std::string no_such_option(const CLI::App& command, const std::string& word) {
 }
 
 }  // namespace
+
+CLI::App& last_named(CLI::App& app) {
+  CLI::App* last = &app;
+  while (!last->get_subcommands().empty()) last = last->get_subcommands().back();
+  return *last;
+}
 
 std::string path_of(const CLI::App& app) {
   const CLI::App* const parent = app.get_parent();

@@ -13,6 +13,8 @@ class App;
 
 namespace naru::tools {
 
+// Returns the last command that was named. A missing or unknown word comes after it.
+CLI::App& last_named(CLI::App& app);
 // Returns the words that select the command, such as "naru clients kick".
 std::string path_of(const CLI::App& app);
 std::string no_such_command(const CLI::App& parent, const std::string& word);
