@@ -61,7 +61,7 @@ Result<void> replace_file(const std::string& path, std::string_view text) {
   return written;
 }
 
-Outcome run_passwd(const PasswdOptions& options) {
+Outcome run_passwd(const PasswdOptions& options, bool json) {
   std::string text;
   if (access(options.file.c_str(), F_OK) == 0) {
     auto read = read_file(options.file);
@@ -84,6 +84,7 @@ Outcome run_passwd(const PasswdOptions& options) {
   }
   const auto replaced = replace_file(options.file, text);
   if (!replaced) return replaced.error();
+  if (json) print_json(Json{{"user", options.user}, {"deleted", options.remove}});
   return ExitCode::done;
 }
 
@@ -102,8 +103,9 @@ void add_passwd_command(CLI::App& app, Invocation& invocation) {
       "--scram", options->scram,
       "Write an entry for both SCRAM-SHA-256 and plain passwords; mosquitto cannot read it");
   passwd->add_flag("-D,--delete", options->remove, "Remove the user");
-  passwd->callback(
-      [&invocation, options] { invocation.run = [options] { return run_passwd(*options); }; });
+  passwd->callback([&invocation, options] {
+    invocation.run = [&invocation, options] { return run_passwd(*options, invocation.json); };
+  });
 }
 
 }  // namespace naru::tools

@@ -49,15 +49,14 @@ Outcome run_sources(ControlClient& broker, bool json) {
                        json);
 }
 
-Outcome run_change(ControlClient& broker, bool /*json*/, const std::string& name,
-                   const char* change) {
+Outcome run_change(ControlClient& broker, bool json, const std::string& name, const char* change) {
   const auto told =
       broker.call({.method = "POST", .path = "/v1/sinks/" + percent_encode(name) + "/" + change});
   if (!told) return told.error();
   warn_of_unreached_nodes(*told);
   if (find_member(*told, "stored") == Json(false))
     print_error("the cluster could not store this; repeat it when naru status is green");
-  print("sink " + name + ": " + change + "d\n");
+  print_answer(*told, json, "sink " + name + ": " + change + "d\n");
   return ExitCode::done;
 }
 

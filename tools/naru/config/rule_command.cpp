@@ -208,7 +208,7 @@ constexpr const char* disabled_help =
     "and node when the command returns, and survives restarts. An unreachable node applies it when "
     "it returns.";
 
-Outcome run_change(ControlClient& broker, const std::string& name, bool enabled) {
+Outcome run_change(ControlClient& broker, bool json, const std::string& name, bool enabled) {
   const auto told = broker.call(
       {.method = "POST",
        .path = "/v1/rules/" + percent_encode(name) + (enabled ? "/enable" : "/disable")});
@@ -216,8 +216,10 @@ Outcome run_change(ControlClient& broker, const std::string& name, bool enabled)
   for (const Json& node : find_member(*told, "missing")) {
     print_error("node " + cell(node) + " is unreachable: it applies the change when it returns");
   }
-  print("rule " + name +
-        (enabled ? ": enabled\n" : ": disabled; new messages are not added to its stream\n"));
+  print_answer(
+      *told, json,
+      "rule " + name +
+          (enabled ? ": enabled\n" : ": disabled; new messages are not added to its stream\n"));
   return ExitCode::done;
 }
 
@@ -225,8 +227,8 @@ void add_change(CLI::App& rule, Invocation& invocation, bool enabled, const char
   const char* const change = enabled ? "enable" : "disable";
   const auto name = std::make_shared<std::string>();
   const std::string example = std::string{"rule "} + change + " report\n\n" + disabled_help;
-  const auto run = [name, enabled](ControlClient& broker, bool /*json*/) {
-    return run_change(broker, *name, enabled);
+  const auto run = [name, enabled](ControlClient& broker, bool json) {
+    return run_change(broker, json, *name, enabled);
   };
   CLI::App& command = add_api_command(rule, invocation, {change, help, example.c_str(), run});
   add_required(command, "rule", *name, "Rule name")->type_name("NAME");
