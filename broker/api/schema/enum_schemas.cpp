@@ -59,7 +59,7 @@ std::vector<EnumSchema> enum_schemas() {
     {"CommandState", command_state_words(),
      "`queued`: stored. `sent`: published. `delivered`: acknowledged by PUBACK. `accepted` and "
      "`running` are the device's reports of progress. All other states are final."},
-    {"HoldReason", "clock restore", "A wrong clock, or a restore from a backup"},
+    {"HoldReason", "clock restore", "A wrong clock, or a restore from a backup or another loss of data"},
     {"CampaignState", "preparing scheduled running held completed cancelled aborted",
      "`preparing`: storing its devices. `scheduled`: waiting for `start_at`. `held`: waiting for "
      "an operator after a restore. `completed`, `cancelled` and `aborted` are final."},

@@ -39,7 +39,8 @@ std::string hold_problem(const NodeStatus& node) {
   if (held == 0) return {};
   return std::to_string(held) + (held == 1 ? " command is held" : " commands are held") +
          (node.clock.is_doubted() ? " because the system clock is not trusted since the start"
-                                  : " after a restore or a start with a wrong clock") +
+                                  : " after a restore, a loss of data such as a forced removal, or "
+                                    "a start with a wrong clock") +
          "; see naru held";
 }
 

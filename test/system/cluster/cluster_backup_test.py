@@ -63,7 +63,7 @@ def test_a_cluster_is_restored_with_its_commands_held(
     (founder.data / "lost+found").mkdir()
     naru(founder, "cluster", "restore", tmp_path / "backup", "--data", founder.data)
     node = found(cluster).nodes[-1]
-    assert "restore" in await_problem(node, "2 commands are held")
+    assert "a restore, a loss of data" in await_problem(node, "2 commands are held")
     wait_until(lambda: node.api("DELETE", "/v1/devices/van/commands/unlock")[0] != 503, 60)
     if is_replicated:  # A list of all lanes is refused if handovers keep interrupting it.
         await_settled([node], health="red")

@@ -69,7 +69,8 @@ void add_held_command(CLI::App& app, Invocation& invocation) {
   const auto options = std::make_shared<HeldOptions>();
   CLI::App& command = add_api_command(
       app, invocation,
-      {"held", "List, release or cancel the commands that a restore or a wrong clock holds",
+      {"held",
+       "List, release or cancel the commands that a restore, data loss or a wrong clock holds",
        "held --cancel", with_options(run_held, options)});
   CLI::Option* release =
       command.add_flag("--release", options->releases,
