@@ -10,6 +10,7 @@ NARU_MIN_WAIT=SECONDS    for a slow binary: the shortest deadline of wait_until(
 import contextlib
 import functools
 import itertools
+import os
 import sys
 
 import pytest
@@ -26,6 +27,7 @@ from replicated_cluster import await_settled, settled_cluster
 from travellers import Travellers
 
 sys.path.append(str(ROOT / "build" / "python"))  # test/system/requirements.txt
+os.environ["XDG_CONFIG_HOME"] = "/nonexistent"  # Hides the user's saved contexts from naru.
 
 numbers = itertools.count(1)
 

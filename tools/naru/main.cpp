@@ -11,10 +11,10 @@
 #include "storage/base/build_name.hpp"
 #include "tools/naru/admin/drill_command.hpp"
 #include "tools/naru/admin/lane_commands.hpp"
-#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/command_slips.hpp"
 #include "tools/naru/cli/command_words.hpp"
 #include "tools/naru/cli/commands.hpp"
+#include "tools/naru/cli/global_options.hpp"
 #include "tools/naru/cli/output.hpp"
 
 namespace naru::tools {
@@ -87,7 +87,8 @@ void add_commands(CLI::App& app, Invocation& invocation) {
     const std::size_t earlier = app.get_subcommands({}).size();
     for (const Add add : adders) add(app, invocation);
     const std::vector<CLI::App*> all = app.get_subcommands({});
-    for (CLI::App* const added : std::span{all}.subspan(earlier)) headings.emplace_back(added, heading);
+    for (CLI::App* const added : std::span{all}.subspan(earlier))
+      headings.emplace_back(added, heading);
   };
   add_task("Support devices", {add_devices_command, add_history_commands, add_cmd_command,
                                add_campaign_command, add_held_command});
@@ -96,8 +97,9 @@ void add_commands(CLI::App& app, Invocation& invocation) {
   add_task("Define data flows, alerts and access",
            {add_stream_command, add_rule_command, add_sinks_command, add_definition_commands,
             add_token_command, add_ca_command, add_passwd_command});
-  add_task("Operate a broker", {add_status_command, add_health_command, add_metrics_command,
-                                add_config_command, add_store_command, add_import_command});
+  add_task("Operate a broker",
+           {add_status_command, add_health_command, add_metrics_command, add_config_command,
+            add_store_command, add_import_command, add_context_command});
   add_task("Operate a cluster", {add_nodes_command, add_lanes_command, add_drain_command,
                                  add_routes_command, add_cluster_command});
   add_cluster_backup_commands(*app.get_subcommand("cluster"), invocation);
@@ -115,19 +117,7 @@ int run(int argc, char** argv) {
   app.set_help_flag("-h,--help", "Show this help and exit");
   app.set_version_flag("--version", std::string{"naru "} + naru::build_name());
   app.footer(closing_words);
-  CLI::Option* const socket =
-      add_nonempty(app, "--socket", "PATH", invocation.api.socket,
-                   "The broker's control socket (default: $NARU_SOCKET, ./var/naru.sock, "
-                   "/run/naru/naru.sock, /var/lib/naru/naru.sock)");
-  add_nonempty(app, "--url", "URL", invocation.api.url,
-               "The broker's http_api listener, such as https://broker:8443 (default: $NARU_URL)")
-      ->excludes(socket);
-  add_nonempty(app, "--token", "TOKEN", invocation.api.token,
-               "API token or JWT for --url (default: $NARU_TOKEN, which other users cannot see)");
-  add_nonempty(
-      app, "--api-cafile", "PATH", invocation.api.cafile,
-      "PEM file of the CAs to trust for --url (default: $NARU_API_CAFILE, or the system's)");
-  app.add_flag("--json", invocation.json, "Print JSON: one value, or one per line");
+  add_global_options(app, invocation);
   app.require_subcommand(1);
   app.fallthrough();
   add_commands(app, invocation);
@@ -136,7 +126,8 @@ int run(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     return end_of_parsing(app, error);
   }
-  const Outcome outcome = invocation.run();
+  const auto settled = settle_global_options(app, invocation.api);
+  const Outcome outcome = settled ? invocation.run() : Outcome{settled.error()};
   const auto written = written_out();
   if (!written) print_error(written.error().text);
   if (!outcome) print_error(outcome.error().text);

@@ -206,7 +206,7 @@ def test_retained_messages_are_listed_and_cleared(own_broker, naru, join):
     (["naru", "--socket", "here/o"], ["here/other.conf"]),
     (["naru", "--socket", "here/other.conf", "stat"], ["status"]),
     (["naru", "passwd", "here/o"], ["here/other.conf"]),
-    (["naru", "--json", "clients", "list", "--con"], ["--connected"]),
+    (["naru", "--json", "clients", "list", "--conn"], ["--connected"]),
     (["naru", "store", "re"], ["repair", "restore"]),
     (["naru", "he"], ["health", "held", "help"]),
     (["naru", "help", ""], ["clients", "store", "help"]),

@@ -150,7 +150,7 @@ def test_the_id_of_a_command_is_not_taken_for_another(broker, unique):
     (["cmd", "snd", "car1"], "there is no command 'snd'; did you mean 'send'?"),
     (["--json", "bench", "fan_in"], "there is no command 'fan_in'; did you mean 'fan-in'?"),
     (["help", "statu"], "did you mean 'status'?"),
-    (["stream"], "a subcommand is required: list consumers clear redrive tail"),
+    (["store"], "a subcommand is required: stat backup restore"),
     ([], "First steps"),
 ])
 def test_an_unknown_or_missing_command_is_named(words, said):
@@ -415,3 +415,25 @@ def test_who_gives_no_client_id_is_logged_by_address(start_broker):
     denied = [line for line in broker.log().splitlines() if " denied " in line]
     assert len(denied) == 2, denied
     assert "127.0.0.1" in denied[0] and "127.0.0.2" in denied[1]
+
+
+def test_a_first_start_names_its_data_directory_and_the_dashboard(public_directory):
+    log = public_directory / "log"
+    with log.open("w") as output, subprocess.Popen(
+            [narud_binary(), "--listen", "auto"], cwd=public_directory, stderr=output) as narud:
+        try:
+            wait_until(lambda: " started " in log.read_text(), PATIENCE, "the start")
+        finally:
+            narud.terminate()
+    assert f"keeping data in {public_directory}/var" in log.read_text()
+    assert "for the dashboard, add --api-listen" in log.read_text()
+
+
+@needs_root
+@pytest.mark.parametrize("noun", ["store", "cluster"])
+def test_a_restore_names_the_backup_that_it_may_not_read(public_directory, for_everybody, noun):
+    backup = public_directory / "backup"
+    backup.mkdir(0o700)
+    said = run(for_everybody(naru_binary()), noun, "restore", backup, "--data", "none", code=2,
+               user=NOBODY, cwd=public_directory)
+    assert str(backup) in said and "Permission denied" in said and "use naru" not in said

@@ -179,6 +179,8 @@ def test_without_a_majority_nothing_looks_empty(fleet):
         assert "is missing from this answer" in run_naru(first, *words.split()).stderr, words
     for words in "retained list #", "alert list":
         assert "may be out of date" in run_naru(first, *words.split()).stderr, words
+    for words in "devices", "alerts":
+        assert run_naru(first, words, "--require-complete").returncode == 1, words
     assert "an unknown number of" in run_naru(first, "stream", "clear", "telemetry").stderr
     export = run_naru(first, "stream", "tail", "telemetry", "--json")
     assert export.returncode == 1 and "incomplete" in export.stderr

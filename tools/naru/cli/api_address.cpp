@@ -8,18 +8,28 @@ namespace naru::tools {
 namespace {
 
 // A variable that is filled from a file often ends in a line break.
-std::string option_or_variable(const std::string& option, const char* variable) {
-  const char* const value = std::getenv(variable);
-  std::string text = option.empty() && value != nullptr ? value : option;
+std::string without_trailing_space(std::string text) {
   return text.erase(text.find_last_not_of(" \t\r\n") + 1);
+}
+
+std::string option_or_variable(const std::string& option, const char* variable) {
+  return option.empty() ? read_variable(variable) : without_trailing_space(option);
 }
 
 }  // namespace
 
+std::string read_variable(const char* name) {
+  const char* const value = std::getenv(name);
+  return without_trailing_space(value == nullptr ? "" : value);
+}
+
 Result<std::optional<RemoteApi>> find_remote_api(const ApiOptions& options) {
   RemoteApi api{options.socket.empty() ? option_or_variable(options.url, "NARU_URL") : "",
-                option_or_variable(options.token, "NARU_TOKEN"),
+                options.context.empty() ? option_or_variable(options.token, "NARU_TOKEN")
+                                        : without_trailing_space(options.token),
                 option_or_variable(options.cafile, "NARU_API_CAFILE")};
+  if (!options.cafile.empty() && !api.url.starts_with("https://"))
+    return Error{Errc::invalid, "--api-cafile needs a URL that begins with https://"};
   if (api.url.empty()) {
     // On the socket the call would run with all permissions, and not with the token's.
     if (options.token.empty()) return std::optional<RemoteApi>{};

@@ -16,6 +16,9 @@ struct RemoteApi {
   std::string cafile;  // Empty for the system's CAs.
 };
 
+// Returns the environment variable without trailing white space, or an empty string.
+std::string read_variable(const char* name);
+
 // Returns nothing if the socket is to be used. The order is --url or --socket, then $NARU_URL.
 Result<std::optional<RemoteApi>> find_remote_api(const ApiOptions& options);
 

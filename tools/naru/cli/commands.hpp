@@ -39,6 +39,7 @@ void add_config_command(CLI::App& app, Invocation& invocation);
 void add_rule_command(CLI::App& app, Invocation& invocation);
 void add_passwd_command(CLI::App& app, Invocation& invocation);
 void add_token_command(CLI::App& app, Invocation& invocation);
+void add_context_command(CLI::App& app, Invocation& invocation);
 void add_ca_command(CLI::App& app, Invocation& invocation);
 void add_devices_command(CLI::App& app, Invocation& invocation);
 void add_history_commands(CLI::App& app, Invocation& invocation);  // After devices.

@@ -34,6 +34,8 @@ bool is_typed() {
   return getpgid(command) == command;
 }
 
+bool is_on_terminal() { return isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1; }
+
 Behaviour read_behaviour(ControlClient& broker) {
   const auto status = broker.get("/v1/status");
   if (!status) return newest_behaviour;
@@ -45,13 +47,16 @@ Behaviour read_behaviour(ControlClient& broker) {
 
 }  // namespace
 
+bool is_typed_on_terminal() { return is_on_terminal() && is_typed(); }
+
 bool may_ask(ControlClient& broker) {
-  if (isatty(STDIN_FILENO) != 1 || isatty(STDERR_FILENO) != 1) return false;
+  if (!is_on_terminal()) return false;
   return applies(read_behaviour(broker),
                  is_typed() ? Difference::typed_command_asks : Difference::script_asks);
 }
 
-bool ask_yes_or_no(const std::string& question) {
+bool ask_yes_or_no(const ControlClient& broker, const std::string& question) {
+  if (!broker.context().empty()) std::cerr << "Context '" << broker.context() << "': ";
   std::cerr << printable(question) << " [y/N] " << std::flush;
   std::string answer;
   if (!std::getline(std::cin, answer)) std::cerr << '\n';
@@ -78,7 +83,7 @@ Result<void> Confirmation::require(ControlClient& broker, const std::string& con
   if (!is_needed(broker)) return {};
   if (!asks(broker)) return Error{Errc::refused, consequence + "; nothing was done without --yes"};
   print_error(consequence);
-  if (!ask_yes_or_no("Continue?")) return Error{Errc::refused, "nothing was done"};
+  if (!ask_yes_or_no(broker, "Continue?")) return Error{Errc::refused, "nothing was done"};
   return {};
 }
 

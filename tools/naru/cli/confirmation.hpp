@@ -20,13 +20,17 @@ namespace naru::tools {
 
 class ControlClient;
 
+// Returns true if a person has typed this command at a prompt.
+bool is_typed_on_terminal();
+
 // Returns true if standard input and stderr are terminals, and the broker's behaviour has questions
 // for this caller: a person who has typed the command, or a script. Only on a terminal does it
 // request the status. If that fails, the newest behaviour applies.
 bool may_ask(ControlClient& broker);
 
-// Asks on stderr. Returns true only for the answer "y" or "yes". REQUIRES: may_ask().
-bool ask_yes_or_no(const std::string& question);
+// Asks on stderr, and names the broker's context. Returns true only for the answer "y" or "yes".
+// REQUIRES: may_ask().
+bool ask_yes_or_no(const ControlClient& broker, const std::string& question);
 
 class Confirmation {
  public:

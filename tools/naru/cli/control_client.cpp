@@ -154,10 +154,13 @@ ControlClient::~ControlClient() = default;
 Result<ControlClient> ControlClient::open(const ApiOptions& options) {
   auto remote = find_remote_api(options);
   if (!remote) return remote.error();
-  if (*remote) return ControlClient{{}, std::move(*remote)};
-  auto socket = find_socket(options.socket);
+  auto socket =
+      remote->has_value() ? Result<std::string>{std::string{}} : find_socket(options.socket);
   if (!socket) return socket.error();
-  return ControlClient{std::move(*socket), std::nullopt};
+  ControlClient client{std::move(*socket), std::move(*remote)};
+  client.context_ = options.context;
+  client.requires_complete_ = options.requires_complete;
+  return client;
 }
 
 void ControlClient::set_destination(const std::string& path) {
@@ -205,6 +208,7 @@ Result<ControlClient::Answer> ControlClient::perform(const Request& request) {
   curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &answer.status);
   curl_header* warning = nullptr;
   if (curl_easy_header(easy, "Warning", 0, CURLH_HEADER, -1, &warning) == CURLHE_OK) {
+    answer.has_warning = true;
     BytesView rest = warning->value;  // 299 naru "TEXT", 299 naru "TEXT"
     for (broker::take_until(rest, '"'); !rest.empty(); broker::take_until(rest, '"'))
       warn_once(cell(Json(broker::take_until(rest, '"'))));
@@ -222,13 +226,20 @@ Result<Json> ControlClient::call(const Request& request) {
   if (!answer) return answer.error();
   const bool good = request.also_good != 0 && answer->status == request.also_good;
   Result<Json> body = read_answer(good ? 200 : answer->status, answer->body);
+  if (!body) return body;
+  const bool is_read = std::string_view{request.method} == "GET";
+  const bool lacks_lanes = body->contains("missing_lanes");
   // After other changes, `missing` names nodes that follow later, and nothing is incomplete.
-  if (body && (std::string_view{request.method} == "GET" || body->contains("missing_lanes"))) {
-    for (const Json& node : find_member(*body, "missing"))
-      warn_once("node " + cell(node) + " did not answer: its data is missing from this answer");
-  }
-  if (body && body->contains("missing_lanes"))
+  const Json missing = is_read || lacks_lanes ? find_member(*body, "missing") : Json();
+  for (const Json& node : missing)
+    warn_once("node " + cell(node) + " did not answer: its data is missing from this answer");
+  if (lacks_lanes)
     warn_once("the answer is incomplete: some lanes are unavailable; see naru status");
+  if (requires_complete_ && (lacks_lanes || !missing.empty() || (is_read && answer->has_warning))) {
+    return Error{Errc::refused, is_read ? "--require-complete: the answer was discarded"
+                                        : "--require-complete: only the available lanes took part; "
+                                          "repeat the command when all are available"};
+  }
   return body;
 }
 

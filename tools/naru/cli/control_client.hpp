@@ -51,18 +51,22 @@ class ControlClient {
   };
   // The answer's JSON. An error of the broker keeps its sentence: not_found for 404, refused for
   // 401, 403 and 409, invalid for other 4xx, busy for 503, io for other 5xx; unavailable when
-  // nobody answered. Warns on stderr if the answer is incomplete.
+  // nobody answered. Warns on stderr if the answer is incomplete, or with --require-complete
+  // returns `refused`.
   Result<Json> call(const Request& request);
   Result<std::string> text(const Request& request);  // The same where the answer is no JSON.
   Result<Json> get(std::string path) { return call({.path = std::move(path)}); }
 
   bool is_remote() const { return remote_.has_value(); }
+  // The saved context that named this broker, or an empty string.
+  const std::string& context() const { return context_; }
 
  private:
   struct Transfer;
   struct Answer {
     long status = 0;
     std::string body;
+    bool has_warning = false;
   };
   ControlClient(std::string socket, std::optional<RemoteApi> remote);
   void set_destination(const std::string& path);
@@ -71,6 +75,8 @@ class ControlClient {
 
   std::string socket_;  // Empty if remote_ is set.
   std::optional<RemoteApi> remote_;
+  std::string context_;
+  bool requires_complete_ = false;
   std::unique_ptr<Transfer> transfer_;
   std::set<std::string> warnings_;  // That were printed.
 };

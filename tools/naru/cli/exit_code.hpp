@@ -27,9 +27,11 @@ inline ExitCode exit_code_of(const Error& error) {
   return ExitCode::not_done;
 }
 
-// Where the API is, by the command line. An empty value was not given.
+// How to call the API, by the command line or a saved context. An empty value was not given.
 struct ApiOptions {
-  std::string socket, url, token, cafile;
+  std::string socket{}, url{}, token{}, cafile{};
+  std::string context{};  // With a context, `token` is final: $NARU_TOKEN does not fill it.
+  bool requires_complete = false;
 };
 
 struct Invocation {

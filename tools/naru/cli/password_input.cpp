@@ -42,6 +42,13 @@ std::string ask_quietly(const char* question) {
 
 }  // namespace
 
+std::string read_secret(const char* question) {
+  if (isatty(STDIN_FILENO) == 1) return ask_quietly(question);
+  std::string line;
+  std::getline(std::cin, line);
+  return line;
+}
+
 Result<std::string> read_password() {
   std::string password;
   if (isatty(STDIN_FILENO) == 1) {

@@ -11,6 +11,9 @@
 
 namespace naru::tools {
 
+// Asks once on a terminal. Otherwise it reads the first line.
+std::string read_secret(const char* question);
+
 // Asks twice on a terminal, so that a typing error is noticed. Otherwise it reads the first line.
 Result<std::string> read_password();
 

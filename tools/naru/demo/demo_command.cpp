@@ -93,12 +93,7 @@ Result<void> show_demo(DemoSite& site, const DemoOptions& options) {
   return {};
 }
 
-Outcome run_demo(const Invocation& invocation, const DemoOptions& options) {
-  if (invocation.json || !invocation.api.socket.empty() || !invocation.api.url.empty()) {
-    return Error{
-        Errc::invalid,
-        "the demo starts its own broker and prints text; remove --socket, --url and --json"};
-  }
+Outcome run_demo(const DemoOptions& options) {
   std::error_code error;
   std::filesystem::create_directories(options.data, error);
   const auto data =
@@ -136,9 +131,8 @@ void add_demo_command(CLI::App& app, Invocation& invocation) {
                    "Replay a CSV file, or those in a directory (default: generated drives)")
       ->type_name("PATH")
       ->check(CLI::Validator{CLI::ExistingPath}.description(""));
-  demo->callback([&invocation, options] {
-    invocation.run = [&invocation, options] { return run_demo(invocation, *options); };
-  });
+  demo->callback(
+      [&invocation, options] { invocation.run = [options] { return run_demo(*options); }; });
 }
 
 }  // namespace naru::tools

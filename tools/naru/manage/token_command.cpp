@@ -78,14 +78,15 @@ Outcome list_tokens(ControlClient& broker, bool json) {
 }
 
 // Returns true if the commands and campaigns that a revoked token has left are to be cancelled.
-bool offer_cancellation(const Json& revoked, const SenderOptions& sender, bool asks) {
+bool offer_cancellation(const ControlClient& broker, const Json& revoked,
+                        const SenderOptions& sender, bool asks) {
   const std::string left =
       find_member(revoked, "open_commands").is_null()
           ? "the token's open commands could not be counted, and any stay in force"
           : "still in force from this token: open commands: " +
                 member_cell(revoked, "open_commands") +
                 ", campaigns: " + member_cell(revoked, "open_campaigns");
-  if (asks && ask_yes_or_no(left + ". Cancel them?")) return true;
+  if (asks && ask_yes_or_no(broker, left + ". Cancel them?")) return true;
   print_error(left + "; cancel them with `naru cmd cancel --sender " + sender.sender +
               " --token-id " + sender.token_id + "`");
   return false;
@@ -100,10 +101,11 @@ Outcome revoke_token(ControlClient& broker, bool json, const TokenOptions& optio
   warn_of_unreached_nodes(*answer);
   const SenderOptions sender{"token:" + options.name, member_cell(*answer, "id")};
   if (answer->contains("open_commands") &&
-      (options.cancels_commands || offer_cancellation(*answer, sender, !json && may_ask(broker)))) {
+      (options.cancels_commands ||
+       offer_cancellation(broker, *answer, sender, !json && may_ask(broker)))) {
     const auto cancelled = cancel_by_sender(broker, sender);
     if (!cancelled) {
-      offer_cancellation(*answer, sender, false);
+      offer_cancellation(broker, *answer, sender, false);
       return cancelled.error();
     }
     (*answer)["cancelled"] = *cancelled;
