@@ -97,6 +97,7 @@ Config merge_reloadable(const Config& in_force, const Config& wanted,
   if (next.bridges != wanted.bridges) {
     notices.push_back("bridges have changed: restart narud to apply them");
   }
+  if (next.cluster.name == wanted.cluster.name) next.cluster.key_file = wanted.cluster.key_file;
   if (next.cluster != wanted.cluster) {
     notices.push_back("the cluster section has changed: restart narud to apply it");
   }
