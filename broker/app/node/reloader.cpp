@@ -9,6 +9,7 @@
 #include "broker/config/alert_definitions.hpp"
 #include "broker/config/cluster_keys.hpp"
 #include "broker/config/config_reload.hpp"
+#include "broker/config/profile.hpp"
 #include "broker/session/front/front.hpp"
 #include "storage/base/log.hpp"
 
@@ -131,7 +132,11 @@ ReloadOutcome Reloader::read_and_apply() {
   const auto report = [&](const std::vector<Problem>& problems) {
     for (const Problem& each : problems) outcome.problems.push_back(to_string(each));
   };
-  const ConfigOutcome read = read_config_();
+  ConfigOutcome read = read_config_();
+  // The start has listed the profile's values, and they are not a problem.
+  std::erase_if(read.problems, [listing = describe_profile(read.config)](const Problem& each) {
+    return each.text == listing;
+  });
   report(read.problems);
   if (!read.ok()) {
     NamedFiles named = check_named_files(read.config);

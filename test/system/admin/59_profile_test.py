@@ -69,6 +69,12 @@ def test_one_that_does_not_read_keeps_nobody_out(start_broker, join):
     join(broker).subscribe("else", 1)
 
 
+def test_a_good_reload_logs_no_problem(start_broker):
+    broker = start_broker("profile pi\n")
+    assert broker.api("POST", "/v1/config/reload")[0] == 200
+    assert "reloaded" in broker.log() and "reload_problem" not in broker.log()
+
+
 def test_a_change_of_the_profile_takes_a_restart(start_broker):
     broker = start_broker("profile pi\nwrite_buffer 4M\n")
     text = broker.config_file.read_text()
