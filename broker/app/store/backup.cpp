@@ -123,6 +123,7 @@ Result<BackupFacts> restore_backup(const std::string& backup, const std::string&
     return Error{Errc::invalid,
                  backup + " is the backup of a whole cluster; use naru cluster restore"};
   if (!fs::exists(from / manifest_name, error)) {
+    if (error) return Error{Errc::invalid, "cannot read " + backup + ": " + error.message()};
     return Error{Errc::invalid, backup + " is not a backup: it has no backup.json"};
   }
   const auto files = read_manifest(from / manifest_name, facts);

@@ -147,9 +147,13 @@ Result<BackupFacts> restore_cluster(const std::string& backup, const std::string
   constexpr std::size_t manifest_bytes_max = std::size_t{64} << 20;
   const std::filesystem::path from{backup};
   const auto text = read_text(from / cluster_manifest_name, manifest_bytes_max);
-  if (!text)
+  if (!text) {
+    std::error_code ignored;
+    const bool is_of_node = std::filesystem::exists(from / "backup.json", ignored);
     return Error{Errc::invalid,
-                 text.error().text + "; for the backup of one node, use naru store restore"};
+                 is_of_node ? backup + " is the backup of one node; use naru store restore"
+                            : (from / cluster_manifest_name).string() + ": " + text.error().text};
+  }
   const std::optional<ClusterManifest> parsed = ClusterManifest::parse(*text);
   if (!parsed) return backup_files::fault(from / cluster_manifest_name, "is damaged");
   const ClusterManifest& manifest = *parsed;
