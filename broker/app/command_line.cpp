@@ -1,6 +1,7 @@
 #include "broker/app/command_line.hpp"
 
 #include <algorithm>
+#include <filesystem>
 #include <iostream>
 #include <iterator>
 #include <sstream>
@@ -212,6 +213,20 @@ bool print_file_problems(const Config& config, bool written_too) {
   return found.faults.empty() && !has_errors(written);
 }
 
+// For a first start, without a configuration file or a data directory.
+void print_first_steps(const Arguments& arguments, const Config& config) {
+  if (!arguments.file.empty() || !arguments.data.empty()) return;
+  std::error_code ignored;
+  const auto directory = std::filesystem::absolute(config.persistence_location, ignored);
+  say(Severity::notice, "narud: keeping data in " + directory.lexically_normal().string() +
+                            "; choose another directory with --data");
+  if (arguments.api_listen.empty()) {
+    say(Severity::notice,
+        "narud: for the dashboard, add --api-listen 8080, open http://127.0.0.1:8080/ and log in "
+        "with a token from `naru token create me --role operator`");
+  }
+}
+
 }  // namespace
 
 CommandLine read_command_line(int argc, char** argv) {
@@ -241,6 +256,7 @@ CommandLine read_command_line(int argc, char** argv) {
     std::cout << "the configuration is valid\n";
     return {std::nullopt, {}, 0};
   }
+  print_first_steps(arguments, outcome.config);
   return {std::move(outcome.config), [arguments] { return make_config(arguments); }, 0};
 }
 
