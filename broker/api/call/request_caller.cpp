@@ -93,12 +93,15 @@ bool finds_by_chosen_id(const HttpRequest& request) {
   return !caller.sender.name.empty() && !caller.sender.is_limited && !caller.has_time_range;
 }
 
-std::optional<HttpResponse> use_only_match(const std::vector<Bytes>& matches, Bytes& id) {
-  if (matches.size() == 1) id = matches.front();
+std::optional<HttpResponse> use_only_match(const std::vector<ChosenIdMatch>& matches, Bytes& id) {
+  if (matches.size() == 1) id = matches.front().stored_id;
   if (matches.size() <= 1) return std::nullopt;
-  return refuse(409, std::to_string(matches.size()) + " tokens have chosen the id '" + id +
-                         "'; use a stored id, such as '" + matches[0] + "' or '" + matches[1] +
-                         "'");
+  const auto describe = [](const ChosenIdMatch& match) {
+    return "'" + match.stored_id + "' of " + match.sender_name;
+  };
+  return refuse(409, std::to_string(matches.size()) + " senders have chosen the id '" + id +
+                         "'; use a stored id, such as " + describe(matches[0]) + " or " +
+                         describe(matches[1]));
 }
 
 bool may_have_sent_earlier(const HttpRequest& request, const CommandSender& stored) {

@@ -44,9 +44,13 @@ Result<Bytes> own_id(const CommandSender& sender, Bytes chosen);
 // Returns true if the caller can address the objects of other senders by the ids that those have
 // chosen. A limited token cannot, and neither can a request of the broker itself.
 bool finds_by_chosen_id(const HttpRequest& request);
-// `matches` has the stored ids of the objects whose chosen id is `id`. Replaces `id` if there is
+struct ChosenIdMatch {
+  Bytes stored_id;
+  Bytes sender_name;
+};
+// `matches` has the objects whose chosen id is `id`. Replaces `id` if there is
 // one, and returns a refusal if there are several.
-std::optional<HttpResponse> use_only_match(const std::vector<Bytes>& matches, Bytes& id);
+std::optional<HttpResponse> use_only_match(const std::vector<ChosenIdMatch>& matches, Bytes& id);
 // Below feature::command_senders, an id got no suffix. Returns true if the caller may have created
 // an object with this stored sender then, so that the same request repeats it.
 bool may_have_sent_earlier(const HttpRequest& request, const CommandSender& stored);

@@ -197,10 +197,11 @@ awaitable<std::optional<HttpResponse>> resolve_chosen_campaign(Call* call) {
   const std::optional<StoredCampaigns> stored = co_await std::move(peeking);
   if (!stored) co_return not_committed();
   Bytes& id = call->request.path[2];
-  std::vector<Bytes> matches;
+  std::vector<ChosenIdMatch> matches;
   for (const Campaign& each : stored->campaigns) {
     if (each.id == id) co_return std::nullopt;
-    if (!id.empty() && chosen_id(each.sender, each.id) == id) matches.push_back(each.id);
+    if (!id.empty() && chosen_id(each.sender, each.id) == id)
+      matches.push_back({each.id, each.sender.name});
   }
   co_return use_only_match(matches, id);
 }

@@ -50,15 +50,17 @@ awaitable<MaybeCommand> ask_command(Control* control, Bytes device, Bytes id) {
   return ask(control, control->shard_of(device), std::move(question));
 }
 
-// Returns the stored ids of the commands with this chosen id, or none if a command has this id.
-std::vector<Bytes> commands_chosen_as(const LaneState& lane, BytesView device, BytesView id) {
-  std::vector<Bytes> matches;
+// Returns the commands with this chosen id, or none if a command has this id.
+std::vector<ChosenIdMatch> commands_chosen_as(const LaneState& lane, BytesView device,
+                                              BytesView id) {
+  std::vector<ChosenIdMatch> matches;
   if (lane.ledger().find(device, id) != nullptr) return matches;
   for (const BytesView stored : lane.devices().names_under(DeviceRowKind::sender, device)) {
     const CommandRow* const row =
         stored.starts_with(id) ? lane.ledger().find(device, stored) : nullptr;
-    if (row != nullptr && !id.empty() && chosen_id(CommandSenders::find(lane, *row), stored) == id)
-      matches.emplace_back(stored);
+    if (row == nullptr || id.empty()) continue;
+    const CommandSender sender = CommandSenders::find(lane, *row);
+    if (chosen_id(sender, stored) == id) matches.push_back({Bytes{stored}, sender.name});
   }
   return matches;
 }
@@ -67,12 +69,13 @@ std::vector<Bytes> commands_chosen_as(const LaneState& lane, BytesView device, B
 awaitable<std::optional<HttpResponse>> resolve_chosen_command(Call* call) {
   if (!finds_by_chosen_id(call->request)) co_return std::nullopt;
   std::vector<Bytes>& path = call->request.path;
-  Question<std::vector<Bytes>> question = [device = path[2], id = path[4]](ShardCore& core) {
+  Question<std::vector<ChosenIdMatch>> question = [device = path[2],
+                                                   id = path[4]](ShardCore& core) {
     return commands_chosen_as(core.lanes().lane(cluster::lane_of(device)), device, id);
   };
-  auto asking =
-      ask<std::vector<Bytes>>(call->control, call->control->shard_of(path[2]), std::move(question));
-  const std::vector<Bytes> matches = co_await std::move(asking);
+  auto asking = ask<std::vector<ChosenIdMatch>>(call->control, call->control->shard_of(path[2]),
+                                                std::move(question));
+  const std::vector<ChosenIdMatch> matches = co_await std::move(asking);
   co_return use_only_match(matches, path[4]);
 }
 

@@ -203,7 +203,7 @@ def test_an_exact_id_wins_and_a_chosen_one_must_be_unique(broker, is_campaign):
     second.get(path).expect(404)
     second.delete(path).expect(404)
     other = create(second)
-    backend.get(path).expect(409)
+    assert f"'{other['id']}' of {other['sender']}" in backend.get(path).error(409)
     assert own["id"] in backend.delete(path).error(409)
     assert second.get(path).expect()["id"] == other["id"]
     assert "chosen_id" not in create(backend)
