@@ -12,6 +12,7 @@
 #include "broker/app/access/listener_check.hpp"
 #include "broker/app/node/config_check.hpp"
 #include "broker/app/node/migration_notices.hpp"
+#include "broker/app/restore_drill.hpp"
 #include "broker/app/written_files.hpp"
 #include "broker/config/api_config.hpp"
 #include "broker/config/builtin_streams.hpp"
@@ -29,7 +30,7 @@ namespace {
 struct Arguments {
   std::string file, data, port_file, api_socket, api_listen, behaviour;
   std::vector<std::string> listen;
-  bool check = false, dump = false, metrics = false, verbose = false;
+  bool check = false, dump = false, metrics = false, verbose = false, is_drill = false;
 };
 
 // An unset variable of a script makes an empty argument, which is never meant.
@@ -78,6 +79,8 @@ void describe(CLI::App& app, Arguments& arguments) {
                "-d", "narud always runs in the foreground: omit -d, and use systemd or '&'");
          })
       ->group("");
+  app.add_flag("--drill", arguments.is_drill,
+               "Try restored data: start no sink, source or bridge, and contact no other node");
   app.add_flag("--check", arguments.check, "Check the configuration; exit 0 if valid, 2 if not");
   app.add_flag("--dump", arguments.dump, "Print the effective configuration and exit");
   app.add_flag("--metrics-reference", arguments.metrics,
@@ -198,6 +201,7 @@ ConfigOutcome make_config(const Arguments& arguments) {
     places["port_file"] = {"--port-file", 0};
   }
   add_path_notices(arguments, outcome.problems);
+  if (arguments.is_drill) isolate_for_drill(outcome);
   return outcome;
 }
 
@@ -257,7 +261,8 @@ CommandLine read_command_line(int argc, char** argv) {
     return {std::nullopt, {}, 0};
   }
   print_first_steps(arguments, outcome.config);
-  return {std::move(outcome.config), [arguments] { return make_config(arguments); }, 0};
+  return {std::move(outcome.config), [arguments] { return make_config(arguments); }, 0,
+          arguments.is_drill};
 }
 
 }  // namespace naru::broker

@@ -16,6 +16,7 @@ struct CommandLine {
   std::optional<Config> config;           // Empty: end with this exit code.
   std::function<ConfigOutcome()> reread;  // Makes the configuration again from the same arguments.
   int exit_code = 0;                      // 2: wrong arguments or configuration.
+  bool is_drill = false;
 };
 
 CommandLine read_command_line(int argc, char** argv);

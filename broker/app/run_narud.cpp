@@ -144,7 +144,9 @@ class Start {
 
  private:
   std::unique_ptr<Node> make() {
-    auto node = std::make_unique<Node>(*line_.config, variation_.node);
+    NodeVariation of_node = variation_.node;
+    of_node.is_drill = line_.is_drill;
+    auto node = std::make_unique<Node>(*line_.config, std::move(of_node));
     node->reloader().set_source([reread = line_.reread, adjust = variation_.adjust] {
       ConfigOutcome outcome = reread();
       if (adjust) adjust(outcome.config);
@@ -180,6 +182,8 @@ std::optional<int> run_node(CommandLine& line, const Variation& variation,
   Node& node = **started;
   log(Severity::notice, "started", {{"version", NARU_VERSION}});
   warn_of_root(node);
+  if (line.is_drill)
+    log(Severity::warning, "restore_drill", {{"not_started", "sinks, sources and bridges"}});
   service.ready(status_of(node));
   give_back_code_pages();
   SignsOfLife life{node, service};

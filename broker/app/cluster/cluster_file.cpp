@@ -49,6 +49,13 @@ bool has_replicas_elsewhere(const std::string& directory) {
          std::ranges::count(kept.joined->members, false, &cluster::DirectoryMember::removed) >= 3;
 }
 
+bool knows_other_members(const std::string& directory) {
+  const auto row = read_cluster_row(directory);
+  cluster::founding::Kept kept;
+  return row && cluster::founding::decode_kept(row->kept, kept) && kept.joined &&
+         kept.joined->members.size() > 1;
+}
+
 Result<void> write_cluster_row(const std::string& directory, const ClusterRow& row) {
   Bytes bytes;
   encode_fields(row, bytes);

@@ -32,6 +32,8 @@ Result<ClusterRow> read_cluster_row(const std::string& directory);
 bool has_cluster_file(const std::string& directory);
 // Returns true if the file names a replicated cluster that has a majority without this node.
 bool has_replicas_elsewhere(const std::string& directory);
+// Returns true if the file names a cluster that has or had another member.
+bool knows_other_members(const std::string& directory);
 Result<void> write_cluster_row(const std::string& directory, const ClusterRow& row);
 
 }  // namespace naru::broker

@@ -408,6 +408,10 @@ void Node::serve_cluster(const Recovered& recovered) {
 }
 
 Result<void> Node::start_pipeline() {
+  if (variation_.is_drill) {
+    sinks_.stop();  // Otherwise a reload or a definition would start them.
+    return {};
+  }
   auto step = bridges_.start(config_, store_, clock_, membership_.cluster != nullptr);
   SinkNode node{store_.node.node, membership_.replication != nullptr};
   node.rules = [this] { return rules_.snapshot(); };

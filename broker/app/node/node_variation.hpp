@@ -1,6 +1,6 @@
 // broker/app/node/node_variation.hpp
 //
-// NodeVariation is how a test build of the node differs from narud.
+// NodeVariation is how a test build or a restore drill differs from an ordinary node.
 //
 // A value, given to Node's constructor. Lives on any thread.
 #pragma once
@@ -17,6 +17,7 @@ enum class PlantedFault : std::uint8_t;  // broker/session/context/planted_fault
 struct NodeVariation {
   std::shared_ptr<void> file_system;  // Loses what was not synced; empty: the machine's.
   FaultSwitch<PlantedFault> planted;
+  bool is_drill = false;  // Set by --drill: no sink, source or bridge starts.
 };
 
 }  // namespace naru::broker
