@@ -129,3 +129,19 @@ def test_a_campaign_warns_and_reaches_the_confirmed_devices(site, open_tab):
     [campaign] = site.get("/v1/campaigns")["campaigns"]
     assert campaign["command"] == {"name": "immobilise", "expires_s": 600, "group": "engine",
                                    "guard": {"condition": "status = 'parked'"}}
+
+
+def test_a_mapped_device_has_a_button_for_each_of_its_commands(start_broker, open_tab, join):
+    mapping = "mapping p\nmatch plug*\ncommand on\ncommand off\ntopic cmnd/${command.name}\n"
+    site = start_broker(with_api(), f"{SECTIONS}\n{mapping}")
+    plug = join(site, V5, "plug")
+    plug.subscribe("cmnd/+", 0)
+    tab = open_tab(site).log_in("commander")
+    tab.go("fleet/plug")
+    tab.button("off").click()
+    expect(tab.button("unlock")).to_have_count(0)
+    tab.button("Send").click()
+    assert plug.take(30).topic == "cmnd/off"
+    expect(tab.card("Commands")).to_contain_text("Sent by token:")
+    tab.card("Commands").scroll_into_view_if_needed()
+    tab.screenshot("mapped-command")

@@ -56,6 +56,9 @@ def test_later_runs_use_what_is_running_and_replace_what_is_not(data):
                                      headers={"Authorization": f"Bearer {token}"})
     with urllib.request.urlopen(request) as answer:
         assert b'"connected":true' in answer.read()
+    [line] = re.findall(r"mosquitto_rr .*", output)
+    answered = subprocess.run(f"{line} -W 30", shell=True, capture_output=True, check=True)
+    assert b'"state":"succeeded"' in answered.stdout
 
     assert "already connected" in demo(data, "--once")
     assert pids_in(data) == [fleet, broker] and is_running(fleet) and is_running(broker)
