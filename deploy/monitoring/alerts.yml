@@ -73,6 +73,13 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} is wrong"
           description: Synchronize it. Certificates and AWS signatures depend on it.
+      - alert: NaruCertificateExpires
+        expr: naru_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.option }} of {{ $labels.used_by }} expires within 14 days"
+          description: Renew the file. If it is renewed, naru status says why it is not in use.
       - alert: NaruDiskFilling
         expr: naru_disk_used_percent > 70
         for: 10m

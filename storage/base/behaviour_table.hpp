@@ -41,6 +41,7 @@ enum class Difference : std::uint8_t {
   members_get_whole_window,  // max_inflight_messages also replaces a shared subscription's 64.
   qos0_writes_deferred,      // With `profile pi`, QoS 0 messages reach the disk within 30 seconds.
   free_bytes_count,          // The default disk thresholds also consider the free bytes.
+  tls_files_watched,         // A changed certificate, key, CA or CRL is loaded without a reload.
 };
 
 struct DifferenceRow {
@@ -73,6 +74,7 @@ inline constexpr auto behaviour_table = [] {
       {Difference::members_get_whole_window, release_0_5, newest_behaviour},
       {Difference::qos0_writes_deferred, release_0_5, newest_behaviour},
       {Difference::free_bytes_count, release_0_5, newest_behaviour},
+      {Difference::tls_files_watched, release_0_5, newest_behaviour},
   });
 }();
 

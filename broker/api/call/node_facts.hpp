@@ -52,6 +52,11 @@ struct NodeFacts {
     std::uint64_t sent = 0, received = 0, dropped = 0, repeated = 0;  // Publishes.
     bool removed = false;  // From the configuration; its session was left behind.
   };
+  struct Expiry {
+    std::string used_by;  // Such as "listener 8883".
+    std::string option;   // Names the file.
+    WallMillis at = 0;    // Of the first certificate or CRL in the file that expires.
+  };
 
   std::string id;
   std::string version;
@@ -62,6 +67,7 @@ struct NodeFacts {
   std::vector<Stream> streams;  // As configured, in that order.
   std::vector<storage::RuleSwitch> rule_switches;
   std::vector<Bridge> bridges;
+  std::vector<Expiry> expiries;
   std::vector<SinkFacts> sinks;
   std::vector<SourceFacts> sources;
   Commits commits;

@@ -80,6 +80,10 @@ constexpr auto bridge_rows = std::to_array<MetricRow<BridgeStats>>({
   {&B::repeated,  "naru_bridge_repeated_total", counter, "Messages not forwarded again, to prevent a loop."},
 });
 
+constexpr auto certificate_rows = std::to_array<MetricRow<CertificateStats>>({
+  {&CertificateStats::expiry_s, "naru_certificate_expiry_timestamp_seconds", gauge, "Unix time of the first expiry among the certificates or CRLs that a listener or a bridge has loaded from the file of this option."},
+});
+
 using K = SinkStats;
 constexpr auto sink_rows = std::to_array<MetricRow<SinkStats>>({
   {&K::stalled,      "naru_sink_stalled",            gauge,   "1 while the sink cannot deliver its pending records."},
@@ -138,6 +142,8 @@ std::vector<MetricEntry> metric_list() {
   list_rows(list, stream_rows, "stream");
   list_rows(list, rule_rows, "rule");
   list_rows(list, bridge_rows, "bridge");
+  list_rows(list, certificate_rows, "used_by");
+  list.back().labels.emplace_back("option");
   list_rows(list, sink_rows, "sink");
   list_rows(list, source_rows, "source");
   for (const TimeRow& row : time_rows) list.push_back({row.name, histogram, row.help, {"le"}});
@@ -156,6 +162,7 @@ Bytes metrics_text(const Scrape& scrape) {
   expose(out, stream_rows, scrape.streams);
   if (!scrape.rules.empty()) expose(out, rule_rows, scrape.rules);
   if (!scrape.bridges.empty()) expose(out, bridge_rows, scrape.bridges);
+  if (!scrape.certificates.empty()) expose(out, certificate_rows, scrape.certificates);
   if (!scrape.sinks.empty()) expose(out, sink_rows, scrape.sinks);
   if (!scrape.sources.empty()) expose(out, source_rows, scrape.sources);
   for (const TimeRow& row : time_rows) {

@@ -32,6 +32,10 @@ struct BridgeStats {
   std::uint64_t connected = 0, sent = 0, received = 0, dropped = 0, repeated = 0;
 };
 
+struct CertificateStats {
+  std::uint64_t expiry_s = 0;
+};
+
 struct SinkStats {
   std::uint64_t stalled = 0, lag = 0, lag_s = 0;
   std::uint64_t delivered = 0, dead_letters = 0, lost = 0, targets = 0, paused = 0;
@@ -51,6 +55,7 @@ struct Scrape {
   std::vector<LabelledStats<StreamTotals>> streams;
   std::vector<LabelledStats<RuleCounts>> rules;
   std::vector<LabelledStats<BridgeStats>> bridges;
+  std::vector<LabelledStats<CertificateStats>> certificates;
   std::vector<LabelledStats<SinkStats>> sinks;
   std::vector<LabelledStats<SourceStats>> sources;
   TimeHistogram commit_times, commit_waits;

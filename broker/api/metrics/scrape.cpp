@@ -74,6 +74,13 @@ void add_bridges(Scrape& scrape, const NodeFacts& facts) {
   }
 }
 
+void add_expiries(Scrape& scrape, const NodeFacts& facts) {
+  for (const NodeFacts::Expiry& each : facts.expiries) {
+    scrape.certificates.push_back(
+        {{{"used_by", each.used_by}, {"option", each.option}}, {each.at / 1000}});
+  }
+}
+
 void add_sinks(Scrape& scrape, const std::vector<SinkFacts>& sinks, WallMillis now) {
   for (const SinkFacts& each : sinks) {
     const std::uint64_t stalled = each.state == SinkCore::State::stalled ? 1 : 0;
@@ -134,6 +141,7 @@ awaitable<Scrape> gather_scrape(Control* control) {
   add_facts(scrape, facts);
   add_rules(scrape, rules);
   add_bridges(scrape, facts);
+  add_expiries(scrape, facts);
   add_sinks(scrape, sinks, control->wall());
   add_sources(scrape, facts.sources);
   add_store(scrape, store);

@@ -239,6 +239,11 @@ std::vector<std::string> make_tls_contexts(const Config& config, TlsContexts& ma
   return faults;
 }
 
+std::vector<std::string> make_listener_tls(const Config& config, const ListenerConfig& listener,
+                                           std::shared_ptr<const TlsContext>& made) {
+  return make_tls(config, listener, ticket_secret_of(config), device_ca_name(config), made);
+}
+
 std::vector<Problem> tls_notices(const Config& config, const TlsContexts& made, WallMillis now) {
   std::vector<Problem> notices;
   const std::string authority = device_ca_name(config);
@@ -261,21 +266,6 @@ void add_tls_notices(std::vector<Problem>& notices, const TlsContext& context,
   for (TlsConcern& each : concerns_of(context.terms(), now)) {
     notices.push_back(notice_at(places, each.key, std::move(each.text)));
   }
-}
-
-std::vector<std::string> tls_problems(const Config& config,
-                                      const std::vector<OpenListener>& listeners, WallMillis now) {
-  std::vector<std::string> problems;
-  const Listener* last = nullptr;  // Its addresses stand side by side.
-  for (const OpenListener& open : listeners) {
-    const auto tls = open.listener->tls();
-    if (!tls || std::exchange(last, open.listener.get()) == open.listener.get()) continue;
-    const std::string name = name_of(config.listeners[open.listener->number]);
-    for (const TlsConcern& each : concerns_of(tls->terms(), now)) {
-      if (each.is_off) problems.push_back("listener " + name + ": " + each.text);
-    }
-  }
-  return problems;
 }
 
 Result<std::vector<OpenListener>> open_listeners(const Config& config, std::uint16_t shards) {

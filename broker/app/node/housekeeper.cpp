@@ -10,12 +10,14 @@
 #include "broker/api/streams/stream_routes.hpp"
 #include "broker/app/node/damage_repair.hpp"
 #include "broker/app/node/early_trim.hpp"
+#include "broker/app/node/reloader.hpp"
 #include "broker/app/pipeline/left_event_streams.hpp"
 #include "broker/app/store/scrubber.hpp"
 #include "broker/app/store/space_keeper.hpp"
 #include "broker/app/store/store_verifier.hpp"
 #include "broker/app/store/stream_keeper.hpp"
 #include "broker/session/leader/lane_commands.hpp"
+#include "storage/base/behaviour_table.hpp"
 #include "storage/base/log.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -29,6 +31,7 @@ constexpr std::uint64_t idle_time_write_rounds = 600, uptime_write_rounds = 10;
 constexpr std::uint64_t definition_wait_rounds = 5;
 constexpr std::uint64_t rule_sync_rounds = 5, rule_watch_rounds = 5;
 constexpr std::uint64_t settings_check_rounds = 2;
+constexpr std::uint64_t certificate_check_rounds = 2;
 constexpr std::uint64_t journal_trim_rounds = 30;
 constexpr std::uint64_t full_disk_trim_rounds = 2;
 
@@ -159,11 +162,16 @@ void Housekeeper::do_round(std::uint64_t round) {
   resources_.meter().sample(clock_.now(), threads_.committer->stats().commit_times);
   store_.log_guard.check(*store_.kv);
   key_sets_.tick();
+  if (round % backup_scan_rounds == 1) status_.backup_watch.request_scan(clock_.wall());
+  if (round % certificate_check_rounds == 0 &&
+      applies(membership_.behaviour->in_force(), Difference::tls_files_watched))
+    reloader_.check_certificates();
   if (!config_.cluster.name.empty() && round % rule_sync_rounds == 1) {
     boost::asio::co_spawn(shards_[0]->context(), follow_rules(&control_), boost::asio::detached);
   }
   if (round % rule_watch_rounds == 0) {
-    boost::asio::co_spawn(shards_[0]->context(), watch_rules(&control_, &rule_watch_, clock_.now()),
+    boost::asio::co_spawn(shards_[0]->context(),
+                          watch_rules(&control_, &status_.rule_watch, clock_.now()),
                           boost::asio::detached);
   }
   if (membership_.settings && round % settings_check_rounds == 1) {

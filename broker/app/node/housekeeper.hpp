@@ -1,8 +1,8 @@
 // broker/app/node/housekeeper.hpp
 //
 // Housekeeper is the thread that does a node's periodic work: it checks memory and disk space,
-// stores the time, applies stream retention, refreshes lookup tables and JWT keys, and trims
-// the journal.
+// stores the time, applies stream retention, refreshes lookup tables, JWT keys and certificates,
+// and trims the journal.
 //
 // Owned by Node, which starts it last and stops it first.
 #pragma once
@@ -15,8 +15,8 @@
 #include "broker/api/call/control.hpp"
 #include "broker/app/access/key_set_fetcher.hpp"
 #include "broker/app/node/cluster_membership.hpp"
+#include "broker/app/node/node_status.hpp"
 #include "broker/app/node/resource_watch.hpp"
-#include "broker/app/node/rule_watch.hpp"
 #include "broker/app/node/store_threads.hpp"
 #include "broker/app/pipeline/rule_book.hpp"
 #include "broker/app/store/journal_keeper.hpp"
@@ -29,8 +29,8 @@ class Housekeeper {
  public:
   Housekeeper(const Config& config, NodeClock& clock, NodeStore& store, const Shards& shards,
               RuleBook& rules, ResourceWatch& resources, Control& control,
-              const ClusterMembership& membership, KeySetFetcher& key_sets, RuleWatch& rule_watch,
-              const StoreThreads& threads)
+              const ClusterMembership& membership, KeySetFetcher& key_sets, NodeStatus& status,
+              Reloader& reloader, const StoreThreads& threads)
       : config_(config),
         clock_(clock),
         store_(store),
@@ -40,7 +40,8 @@ class Housekeeper {
         control_(control),
         membership_(membership),
         key_sets_(key_sets),
-        rule_watch_(rule_watch),
+        status_(status),
+        reloader_(reloader),
         threads_(threads),
         journal_(clock.system(), store, shards) {}
 
@@ -68,7 +69,8 @@ class Housekeeper {
   Control& control_;
   const ClusterMembership& membership_;
   KeySetFetcher& key_sets_;
-  RuleWatch& rule_watch_;
+  NodeStatus& status_;
+  Reloader& reloader_;
   const StoreThreads& threads_;
   JournalKeeper journal_;
   RateLimit flush_lines_{Seconds{600}};

@@ -86,7 +86,8 @@ Node::Node(Config config, NodeVariation variation)
                         shard_services_.pressure(), resources_.disk(), api_),
       reloader_(
           config_, clock_.system(),
-          {gate_, access_, limiter_, listeners_, membership_, shards_, rules_, routes_, sinks_},
+          {gate_, access_, limiter_, listeners_, membership_, shards_, rules_, routes_, sinks_,
+           bridges_},
           [this](const Config& next, std::uint16_t shard) { return settings_of(next, shard); }),
       pulse_(shard_count(config_)) {}
 

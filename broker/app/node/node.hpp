@@ -94,7 +94,8 @@ class Node {
                            control_,
                            membership_,
                            access_.key_sets(),
-                           status_.rule_watch,
+                           status_,
+                           reloader_,
                            threads_};
   Pulse pulse_;
   bool is_stopped_ = false;

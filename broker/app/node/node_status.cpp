@@ -6,6 +6,7 @@
 
 #include "broker/api/call/member_names.hpp"
 #include "broker/api/call/replication_facts.hpp"
+#include "broker/app/node/certificate_status.hpp"
 #include "broker/app/node/damage_repair.hpp"
 #include "broker/app/node/reloader.hpp"
 #include "broker/net/socket/descriptor_reserve.hpp"
@@ -80,6 +81,10 @@ std::vector<SinkFacts> gather_sinks(const NodeStatus& node) {
   return sinks;
 }
 
+CertificateStatus certificates_of(const NodeStatus& node) {
+  return certificate_status(node.config, node.listeners, node.bridges, node.clock.wall());
+}
+
 std::vector<std::string> gather_own_problems(const NodeStatus& node) {
   std::vector<std::string> problems = node.store.problems;
   const auto add = [&](std::vector<std::string> more) {
@@ -105,8 +110,7 @@ std::vector<std::string> gather_own_problems(const NodeStatus& node) {
   add(node.resources.memory().problems());
   add({DescriptorReserve::of_process().problem()});
   if (!node.membership.has_other_replicas()) add(describe_set_aside(node.store, false));
-  add(tls_problems(node.config, node.listeners, node.clock.wall()));
-  add(node.bridges.tls_problems(node.clock.wall()));
+  add(certificates_of(node).problems);
   for (const SinkFacts& each : gather_sinks(node)) add({problem_of(each)});
   for (const SourceFacts& each : node.sources.facts()) add({problem_of(each)});
   if (const auto status = node.membership.status())
@@ -210,6 +214,8 @@ std::vector<std::string> NodeStatus::own_warnings() const {
         "read errors of the store since the node started: " + std::to_string(errors) +
         "; see store_unreadable in the log, and check the disk");
   }
+  std::ranges::move(certificates_of(*this).warnings, std::back_inserter(warnings));
+  std::ranges::move(reloader.certificate_warnings(), std::back_inserter(warnings));
   return warnings;
 }
 
@@ -228,6 +234,7 @@ NodeFacts NodeStatus::gather() const {
     facts.streams.push_back({each.name, static_cast<std::uint64_t>(each.retention.count() / 1000),
                              each.retention_bytes});
   }
+  facts.expiries = certificates_of(*this).expiries;
   facts.rule_switches = rules.switches();
   const storage::Committer::Stats stats = threads.committer->stats();
   facts.commits = {stats.commits, stats.units,        stats.bytes,

@@ -17,6 +17,7 @@ namespace naru::broker {
 
 Result<void> Reloader::start(const storage::StoredDefinitions& stored, bool is_replicated) {
   const std::lock_guard lock{mutex_};
+  certificates_.start(in_force_);
   stored_.start(stored, is_replicated);
   if (is_replicated) {
     // With an outdated switch, the node would acknowledge messages and drop them.
@@ -126,6 +127,13 @@ ReloadOutcome Reloader::reload() {
   return outcome;
 }
 
+void Reloader::check_certificates() {
+  const std::unique_lock lock{mutex_, std::try_to_lock};
+  if (!lock || !certificates_.check(in_force_, clock_.wall())) return;
+  for (const auto& shard : targets_.shards)
+    shard->post([edge = shard.get()](ShardCore&) { edge->end_revoked(); });
+}
+
 ReloadOutcome Reloader::read_and_apply() {
   if (!read_config_) return {true, {}};
   ReloadOutcome outcome;
@@ -162,11 +170,12 @@ ReloadOutcome Reloader::read_and_apply() {
   if (const auto kept = check_zones_kept(merged(), with_next.config); !kept)
     faults.push_back(kept.error().text);
   outcome.problems.insert(outcome.problems.end(), faults.begin(), faults.end());
+  const CertificateWatch::Stamps stamps = CertificateWatch::stamps_of(next);
   TlsContexts contexts;
   if (!faults.empty() || !load_files(next, contexts, outcome.problems)) return outcome;
   if (cluster != nullptr) cluster->set_keys(std::move(cluster_keys));
   std::vector<Problem> notices = tls_notices(next, contexts, clock_.wall());
-  // Only its notices count here: bridges load their files at the next start.
+  // Only its notices count here: CertificateWatch loads the files of bridges.
   faults_of_bridge_files(next, clock_.wall(), notices);
   report(notices);
   report(open_secrets(next));
@@ -177,6 +186,7 @@ ReloadOutcome Reloader::read_and_apply() {
     outcome.problems.push_back("defined through the API: " + each.error.text);
   definitions_.use(std::move(with_next));
   apply(contexts);
+  certificates_.on_reloaded(in_force_, stamps, clock_.wall());
   use_alerts(alerts()->is_confirmed);
   post_settings([](Shard& shard, const ShardSettings& settings) {
     shard.core().reload(settings);

@@ -17,6 +17,7 @@
 #include "broker/app/access/access_checks.hpp"
 #include "broker/app/access/connection_door.hpp"
 #include "broker/app/access/listeners.hpp"
+#include "broker/app/node/certificate_watch.hpp"
 #include "broker/app/node/cluster_membership.hpp"
 #include "broker/app/node/definition_book.hpp"
 #include "broker/app/pipeline/alert_book.hpp"
@@ -40,6 +41,7 @@ class Reloader {
     RuleBook& rules;
     RouteTable& routes;
     Sinks& sinks;
+    const Bridges& bridges;
   };
   using MakeSettings = std::function<ShardSettings(const Config&, std::uint16_t shard)>;
 
@@ -56,6 +58,9 @@ class Reloader {
 
   // Reloads and logs the outcome. The shards apply their part shortly after it returns.
   ReloadOutcome reload();
+  // Loads the TLS files that have changed. Does nothing while another change is in progress.
+  void check_certificates();
+  std::vector<std::string> certificate_warnings() const { return certificates_.warnings(); }
 
   // Loads the rules and access files with the stored definitions, before there are shards.
   Result<void> start(const storage::StoredDefinitions& stored, bool is_replicated);
@@ -95,6 +100,7 @@ class Reloader {
   AlertBook alerts_;
   const Clock& clock_;
   Targets targets_;
+  CertificateWatch certificates_{targets_.listeners, targets_.bridges};
   MakeSettings make_settings_;
   std::function<ConfigOutcome()> read_config_;
   std::function<void(bool)> observer_ = [](bool) {};

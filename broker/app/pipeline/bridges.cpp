@@ -143,9 +143,10 @@ std::vector<Bytes> local_filters(const BridgeSettings& settings) {
   return filters;
 }
 
-// Stays null where the bridge has no TLS. What is wrong comes back, with its place.
-std::vector<std::string> make_tls(const BridgeConfig& one,
-                                  std::shared_ptr<const TlsContext>& made) {
+}  // namespace
+
+std::vector<std::string> make_bridge_tls(const BridgeConfig& one,
+                                         std::shared_ptr<const TlsContext>& made) {
   if (!one.has_tls()) return {};
   TlsClientSettings settings;
   settings.cafile = one.cafile;
@@ -165,8 +166,6 @@ std::vector<std::string> make_tls(const BridgeConfig& one,
   for (const TlsFault& each : faults) texts.push_back(place_text(one.places, each.key) + each.text);
   return texts;
 }
-
-}  // namespace
 
 std::vector<Bytes> bridged_states(const Config& config) {
   std::vector<Bytes> filters;
@@ -215,7 +214,7 @@ std::vector<std::string> faults_of_bridge_files(const Config& config, WallMillis
               "bridge of its own; for one bridge, set the same remote_clientid on all nodes"));
     }
     std::shared_ptr<const TlsContext> context;
-    for (std::string& each : make_tls(one, context)) faults.push_back(std::move(each));
+    for (std::string& each : make_bridge_tls(one, context)) faults.push_back(std::move(each));
     if (context) add_tls_notices(notices, *context, one.places, now);
   }
   return faults;
@@ -230,7 +229,7 @@ Result<void> Bridges::start(const Config& config, const NodeStore& store, const 
     BridgeRoute route{addresses_of(one), one.bind_address, nullptr, !one.insecure};
     route.tcp_keepalive = parse_tcp_keepalive(one.tcp_keepalive).value_or(route.tcp_keepalive);
     route.tcp_user_timeout_ms = one.tcp_user_timeout;
-    const std::vector<std::string> faults = make_tls(one, route.tls);
+    const std::vector<std::string> faults = make_bridge_tls(one, route.tls);
     if (!faults.empty()) return Error{Errc::invalid, faults.front()};
     const Rng rng{std::uint64_t{device()} << 32 | device()};
     BridgeSettings settings = settings_of(config, one, store.node.node, store.bridge_remains[i]);
@@ -298,17 +297,6 @@ void Bridges::stop() {
   wait_until(&BridgeLink::is_quiet, goodbye_limit);
   context_.stop();
   thread_.join();
-}
-
-std::vector<std::string> Bridges::tls_problems(WallMillis now) const {
-  std::vector<std::string> problems;
-  for (const auto& link : links_) {
-    if (!link->tls()) continue;
-    for (const TlsConcern& each : concerns_of(link->tls()->terms(), now)) {
-      if (each.is_off) problems.push_back("bridge " + link->facts().name + ": " + each.text);
-    }
-  }
-  return problems;
 }
 
 std::vector<BridgeFacts> Bridges::facts() const {

@@ -25,6 +25,10 @@ struct NodeStore;
 std::vector<std::string> faults_of_bridge_files(const Config& config, WallMillis now,
                                                 std::vector<Problem>& notices);
 
+// Reads the TLS files of one bridge. Returns their faults; `made` stays null without TLS.
+std::vector<std::string> make_bridge_tls(const BridgeConfig& one,
+                                         std::shared_ptr<const TlsContext>& made);
+
 // Returns the local filters under $state/ of the bridges that also send updates of the state.
 std::vector<Bytes> bridged_states(const Config& config);
 // Pis with copies of one SD card share their node id, but not how their bridges log in.
@@ -42,8 +46,8 @@ class Bridges {
                      bool is_in_cluster);
   void stop();
   std::vector<BridgeFacts> facts() const;
-  // For `naru status`: what of the certificates in use does not hold now.
-  std::vector<std::string> tls_problems(WallMillis now) const;
+  // In the order of the configuration. Empty on a witness, and until start().
+  const std::vector<std::unique_ptr<BridgeLink>>& links() const { return links_; }
 
  private:
   void wait_until(bool (BridgeLink::*condition)() const, Duration limit);

@@ -82,6 +82,16 @@ BridgeFacts BridgeLink::facts() const {
   return facts_;
 }
 
+std::shared_ptr<const TlsContext> BridgeLink::tls() const {
+  const std::lock_guard lock{facts_mutex_};
+  return route_.tls;
+}
+
+void BridgeLink::set_tls(std::shared_ptr<const TlsContext> tls) {
+  const std::lock_guard lock{facts_mutex_};
+  route_.tls = std::move(tls);
+}
+
 // ---- streams -----------------------------------------------------------------------------------
 
 void BridgeLink::Seat::on_stream_open() {
@@ -271,7 +281,7 @@ void BridgeLink::dialed(std::uint64_t attempt) {
   ::fcntl(fd, F_SETFL, ::fcntl(fd, F_GETFL) | O_NONBLOCK);
   set_tcp_timeouts(fd, route_, core_.settings().keep_alive_s);
   remote_.stream = std::make_shared<BridgeStream>(context_, fd);
-  remote_.stream->start(remote_, route_.tls, {address().host, route_.checks_name});
+  remote_.stream->start(remote_, tls(), {address().host, route_.checks_name});
 }
 
 // Whether the first address can be reached again.

@@ -76,7 +76,9 @@ class BridgeLink {
   // Its last words are sent.
   bool is_quiet() const;
   BridgeFacts facts() const;
-  const std::shared_ptr<const TlsContext>& tls() const { return route_.tls; }
+  // Any thread. The next connection uses a new context; an open one stays.
+  std::shared_ptr<const TlsContext> tls() const;
+  void set_tls(std::shared_ptr<const TlsContext> tls);
 
  private:
   using Tcp = boost::asio::ip::tcp;
@@ -118,7 +120,7 @@ class BridgeLink {
 
   boost::asio::io_context& context_;
   BridgeHost& host_;
-  const BridgeRoute route_;
+  BridgeRoute route_;  // Only its `tls` changes, under facts_mutex_.
   const Bytes local_user_;
   BridgeCore core_;
   Seat local_{*this, Side::local}, remote_{*this, Side::remote};

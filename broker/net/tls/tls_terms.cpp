@@ -25,10 +25,8 @@ struct KindRow {
   const char* what;
   const char* effect;  // While it does not hold.
   const char* remedy;
-  const char* taken_by = "reload";  // What takes a new one over.
 };
 constexpr const char* anew = "replace it and reload";
-constexpr const char* start_anew = "replace it and restart narud";
 // In the order of TlsTerm::Kind.
 // clang-format off
 constexpr auto kinds = std::to_array<KindRow>({
@@ -37,8 +35,8 @@ constexpr auto kinds = std::to_array<KindRow>({
     {"cafile",   "the CA ",                    "certificates it signed are rejected",                 "replace or remove it and reload"},
     {"crlfile",  "the CRL of ",                      "certificates of that CA are rejected",  anew},
     {"crlfile",  "there is no CRL of ",              "certificates of that CA are rejected",  "add it and reload"},
-    {"bridge_certfile", "the certificate of ",               "the remote broker rejects it",                       start_anew, "restart narud"},
-    {"bridge_certfile", "the CA certificate of ", "the remote broker rejects the certificate that it signed", start_anew, "restart narud"},
+    {"bridge_certfile", "the certificate of ",               "the remote broker rejects it",                       anew},
+    {"bridge_certfile", "the CA certificate of ", "the remote broker rejects the certificate that it signed", anew},
 });
 // clang-format on
 
@@ -110,8 +108,8 @@ std::string state_text(const TlsTerm& term, WallMillis now) {
   if (term.kind == Kind::no_list) return end;
   if (term.until <= now) return " expired at " + time_text(term.until) + end;
   if (term.from > now) {
-    return " is not valid until " + time_text(term.from) + ": " + row.effect + "; replace it and " +
-           row.taken_by + ", or correct the clock";
+    return " is not valid until " + time_text(term.from) + ": " + row.effect + "; " + anew +
+           ", or correct the clock";
   }
   if (term.until == TlsTerm::no_end || term.until - now > soon) return {};
   return " expires at " + time_text(term.until) + "; " + row.remedy + " before then";
@@ -176,6 +174,21 @@ std::vector<TlsConcern> concerns_of(const TlsTerms& terms, WallMillis now) {
                         term.from > now || term.until <= now});
   }
   return concerns;
+}
+
+std::vector<TlsExpiry> expiries_of(const TlsTerms& terms, WallMillis now) {
+  std::vector<TlsExpiry> expiries;
+  for (const TlsTerm& term : terms) {
+    if (term.until == TlsTerm::no_end || is_replaced(term, terms, now)) continue;
+    const std::string key = row_of(term.kind).key;
+    const auto known = std::ranges::find(expiries, key, &TlsExpiry::key);
+    if (known == expiries.end()) {
+      expiries.push_back({key, term.until});
+    } else {
+      known->at = std::min(known->at, term.until);
+    }
+  }
+  return expiries;
 }
 
 }  // namespace naru::broker

@@ -57,4 +57,12 @@ struct TlsConcern {
 // Nothing is said of what another one replaces: of the same kind and name, and holding longer.
 std::vector<TlsConcern> concerns_of(const TlsTerms& terms, WallMillis now);
 
+// The first expiry among the certificates or CRLs that one option names.
+struct TlsExpiry {
+  std::string key;  // Of the configuration.
+  WallMillis at = 0;
+};
+// Leaves out the terms that another one replaces, as concerns_of() does.
+std::vector<TlsExpiry> expiries_of(const TlsTerms& terms, WallMillis now);
+
 }  // namespace naru::broker

@@ -604,7 +604,7 @@ def test_a_certificate_of_its_own_that_runs_out_is_told(authority, start_broker,
     lines = here.config_file.read_text().splitlines()
     number = next(i for i, line in enumerate(lines, 1) if line.startswith("bridge_certfile "))
     notice = f"{here.config_file}:{number}: notice: {text}"
-    assert notice in here.log() and "restart narud" in here.log()
+    assert notice in here.log() and "replace it and reload" in here.log()
     status, answer = here.api("POST", "/v1/config/reload")
     assert status == 200 and any(each.startswith(notice) for each in answer["problems"])
     status = here.status()

@@ -67,7 +67,7 @@ def reload(broker):
 
 
 def test_a_new_certificate_is_shown_to_who_comes_after_it(start_broker, place):
-    broker = start_broker(place.listener())
+    broker = start_broker("behaviour 0.4\n" + place.listener())
     early = place.dial(broker, place.car)
     early.connect("early")
     first = serial_of(early)
@@ -86,7 +86,7 @@ def test_a_new_certificate_is_shown_to_who_comes_after_it(start_broker, place):
 
 @pytest.mark.parametrize("version", [V311, V5], ids=["v311", "v5"])
 def test_who_is_revoked_is_ended_and_stays_out(start_broker, place, version):
-    broker = start_broker(place.listener())
+    broker = start_broker("behaviour 0.4\n" + place.listener())
     kept = place.dial(broker, place.car, version)
     kept.connect("car1")
     lost = [place.dial(broker, place.lost, version) for _ in range(5)]

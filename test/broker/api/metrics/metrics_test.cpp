@@ -124,6 +124,7 @@ Scrape sample_scrape() {
   scrape.counters.dropped_slow = 3;
   scrape.commands.running = 2;
   scrape.bridges = {{{{"bridge", "up"}}, {1, 2, 3, 4, 5}}};
+  scrape.certificates = {{{{"used_by", "listener 8883"}, {"option", "certfile"}}, {9}}};
   scrape.rules = {{{{"rule", "report"}}, {9, 7, 1}}};
   scrape.sinks = {{{{"sink", "kafka"}}, {1, 2, 3, 4, 5, 6, 7}}};
   scrape.sources = {{{{"source", "orders"}}, {1, 2, 3, 4, 5}}};
