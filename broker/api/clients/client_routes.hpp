@@ -11,6 +11,7 @@ inline constexpr BytesView of_guest = "guest";
 Answer list_clients(Call call);
 Answer get_client(Call call);
 Answer get_refusal(Call call);
+Answer get_flapping(Call call);
 Answer kick_client(Call call);
 Answer end_session(Call call);
 Answer list_subscriptions(Call call);

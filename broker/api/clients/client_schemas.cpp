@@ -12,6 +12,16 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::client_schem
   {"LastRefusal", "The last refused connection of a client id within a day", R"(
     refusal!Refusal?
     missing:[int] Nodes that did not answer)"},
+  {"Flapping", "The connections of a client id that reconnects all the time", R"(
+    connects!int Its accepted connections
+    takeovers!int How many of them evicted another connection
+    since!int The time at which these counts began
+    last_at!int The time of its last connection
+    address!str The network address of its last connection
+    evicted_address!str? That of the last evicted connection
+    explain!str The probable cause, for people)"},
+  {"ClientFlapping", "Whether a client id reconnects all the time", R"(
+    flapping!Flapping?)"},
   {"Will", "A client's Will Message", R"(
     topic!str Its topic
     qos!int Its QoS

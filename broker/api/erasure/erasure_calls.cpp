@@ -9,6 +9,7 @@
 #include "broker/fleet/erasure/message_erasure.hpp"
 #include "broker/net/http/reply.hpp"
 #include "broker/session/front/front.hpp"
+#include "broker/session/leader/lane_parts.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -102,6 +103,7 @@ awaitable<std::vector<LaneId>> erase_in_led_lanes(Control* control, RecordSearch
     auto committing = control->commit(
         shard, [scope = search->scope(), named, led](ShardCore& core, std::uint64_t request) {
           erase_refusal(core.front().refusals(), scope);
+          core.lanes().parts().reconnects.forget(scope.device);  // It has addresses too.
           *led = erase_stream_records(core.lanes(), scope, *named, request);
           return !led->empty();
         });

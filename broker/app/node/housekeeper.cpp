@@ -6,6 +6,7 @@
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
 
+#include "broker/api/clients/flapping_clients.hpp"
 #include "broker/api/streams/stream_bytes.hpp"
 #include "broker/api/streams/stream_routes.hpp"
 #include "broker/app/node/damage_repair.hpp"
@@ -31,7 +32,7 @@ constexpr std::uint64_t idle_time_write_rounds = 600, uptime_write_rounds = 10;
 constexpr std::uint64_t definition_wait_rounds = 5;
 constexpr std::uint64_t rule_sync_rounds = 5, rule_watch_rounds = 5;
 constexpr std::uint64_t settings_check_rounds = 2;
-constexpr std::uint64_t certificate_check_rounds = 2;
+constexpr std::uint64_t certificate_check_rounds = 2, flapping_watch_rounds = 2;
 constexpr std::uint64_t journal_trim_rounds = 30;
 constexpr std::uint64_t full_disk_trim_rounds = 2;
 
@@ -60,6 +61,12 @@ awaitable<void> watch_rules(Control* control, RuleWatch* watch, Instant now) {
   auto asking = ask_rules(control);
   const std::vector<RuleTotals> rules = co_await std::move(asking);
   watch->update(rules, now);
+}
+
+awaitable<void> watch_flapping(Control* control, FlappingWatch* watch) {
+  auto asking = ask_flapping(control);
+  const std::vector<FlappingClient> clients = co_await std::move(asking);
+  watch->update(clients);
 }
 
 }  // namespace
@@ -172,6 +179,10 @@ void Housekeeper::do_round(std::uint64_t round) {
   if (round % rule_watch_rounds == 0) {
     boost::asio::co_spawn(shards_[0]->context(),
                           watch_rules(&control_, &status_.rule_watch, clock_.now()),
+                          boost::asio::detached);
+  }
+  if (round % flapping_watch_rounds == 0) {
+    boost::asio::co_spawn(shards_[0]->context(), watch_flapping(&control_, &status_.flapping_watch),
                           boost::asio::detached);
   }
   if (membership_.settings && round % settings_check_rounds == 1) {

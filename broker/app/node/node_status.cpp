@@ -216,6 +216,7 @@ std::vector<std::string> NodeStatus::own_warnings() const {
   }
   std::ranges::move(certificates_of(*this).warnings, std::back_inserter(warnings));
   std::ranges::move(reloader.certificate_warnings(), std::back_inserter(warnings));
+  std::ranges::copy(flapping_watch.warnings(), std::back_inserter(warnings));
   return warnings;
 }
 

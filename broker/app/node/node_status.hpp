@@ -11,6 +11,7 @@
 #include "broker/api/call/node_facts.hpp"
 #include "broker/app/access/listeners.hpp"
 #include "broker/app/node/cluster_membership.hpp"
+#include "broker/app/node/flapping_watch.hpp"
 #include "broker/app/node/resource_watch.hpp"
 #include "broker/app/node/rule_watch.hpp"
 #include "broker/app/node/store_threads.hpp"
@@ -48,6 +49,7 @@ struct NodeStatus {
   const Sources& sources;
   const Reloader& reloader;
   RuleWatch rule_watch{};
+  FlappingWatch flapping_watch{};
 };
 
 }  // namespace naru::broker

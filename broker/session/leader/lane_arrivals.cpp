@@ -39,6 +39,16 @@ void LaneClients::line_up(std::deque<ClientHop>& waiting, hop::Attach& attach) {
                     hop::Attached{connection, hop::AttachResult::overtaken, false, 0, 0});
 }
 
+ReconnectTracker::Arrival LaneClients::arrival_of(const hop::Attach& attach) const {
+  return {attach.client_id, attach.identity, attach.address, context_.store_now, context_.wall};
+}
+
+void LaneClients::take_over(const Presence& older, const hop::Attach& attach) {
+  ++context_.counters.takeovers;
+  parts_.reconnects.on_takeover(arrival_of(attach), older.address);
+  context_.to_front(older.connection, hop::Evict{older.connection, taken_over});
+}
+
 bool LaneClients::waits_for_goodbye(hop::Attach& attach) {
   Clients& clients = clients_.of(attach.client_id);
   const auto parting = clients.parting.find(attach.client_id);
@@ -47,8 +57,7 @@ bool LaneClients::waits_for_goodbye(hop::Attach& attach) {
   if (there == nullptr || excludes_user(context_.settings, *there, attach.identity)) return false;
   const Place front = place_of(there->connection);
   if (member_of(front) == context_.settings.cluster.member) return false;
-  ++context_.counters.takeovers;
-  context_.to_front(there->connection, hop::Evict{there->connection, taken_over});
+  take_over(*there, attach);
   const Bytes client_id = attach.client_id;
   clients.parting[client_id].emplace_back(std::move(attach));
   return true;

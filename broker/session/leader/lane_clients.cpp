@@ -196,10 +196,8 @@ void LaneClients::attach_now(hop::Attach& attach) {
   // The owner keeps the session when it connects through a listener without authentication.
   if (is_owned) attach.protocol = protocol_level(attach.protocol);
   const bool takes_over = settings.planted != PlantedFault::keep_older_connection;
-  if (older != nullptr && takes_over) {
-    ++context_.counters.takeovers;
-    context_.to_front(older->connection, hop::Evict{older->connection, taken_over});
-  }
+  if (older != nullptr && takes_over) take_over(*older, attach);
+  parts_.reconnects.on_connect(arrival_of(attach));
   if (has_session) {
     part(lane, *client->session);
   }

@@ -17,6 +17,7 @@
 
 #include "broker/session/leader/lane_context.hpp"
 #include "broker/session/leader/presence.hpp"
+#include "broker/session/leader/reconnect_tracker.hpp"
 #include "broker/session/publish/publisher.hpp"
 
 namespace naru::broker {
@@ -115,6 +116,8 @@ class LaneClients {
   void settle(const Bytes& client_id);
   void go_on(ClientHop& hop);
   void line_up(std::deque<ClientHop>& waiting, hop::Attach& attach);
+  void take_over(const Presence& older, const hop::Attach& attach);
+  ReconnectTracker::Arrival arrival_of(const hop::Attach& attach) const;
   void attach_now(hop::Attach& attach);
   bool waits_for_goodbye(hop::Attach& attach);
   void connect_row(storage::SessionRow& row, hop::Attach& attach, std::uint64_t epoch);

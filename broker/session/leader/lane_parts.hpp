@@ -18,6 +18,7 @@
 #include "broker/session/leader/lane_queues.hpp"
 #include "broker/session/leader/lane_retained.hpp"
 #include "broker/session/leader/lane_streams.hpp"
+#include "broker/session/leader/reconnect_tracker.hpp"
 #include "broker/session/leader/spool.hpp"
 #include "broker/session/leader/takeover_fence.hpp"
 
@@ -55,6 +56,7 @@ struct LaneParts {
   LaneGateways gateways;
   CommandCopies copies;
   TakeoverFence takeovers;
+  ReconnectTracker reconnects;
 };
 
 }  // namespace naru::broker

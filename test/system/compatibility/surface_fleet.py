@@ -66,7 +66,8 @@ def observe_senders(observer, node):
         observer, node,
         f"GET /v1/commands?sender={sender}", ("cmd list --sender", sender),
         f"DELETE /v1/commands?sender={sender}", ("cmd cancel --sender", sender),
-        "GET /v1/unknown-names?where=stauts%3D1", "GET /v1/clients/{taxi}/refusal")
+        "GET /v1/unknown-names?where=stauts%3D1", "GET /v1/clients/{taxi}/refusal",
+        "GET /v1/clients/{taxi}/flapping")
 
 
 def observe_tags_and_erasure(observer, node):

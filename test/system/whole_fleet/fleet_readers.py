@@ -91,6 +91,7 @@ def nothing_held_or_lost(read, _model):
     assert read.json("held list")["count"] == 0
     assert read.get("open-trips")["trips"] == read.json("trip open") == []
     assert read.get("clients/{}/refusal", "never-refused")["refusal"] is None
+    assert read.get("clients/{}/flapping", "never-connected")["flapping"] is None
     assert read.get("lanes/lost")["empty"] == []
 
 

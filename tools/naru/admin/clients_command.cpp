@@ -67,6 +67,11 @@ Outcome run_explain(ControlClient& broker, bool json, const ClientsOptions& opti
           "If its connections are rejected, search the log for denied and its client id.");
   }
   if (!refusal.empty()) told.push_back(refusal);
+  // A client with a clean session is unknown between two of its connections.
+  if (const auto answer = broker.get(client_path(options.client_id) + "/flapping")) {
+    const Json sentence = find_member(*answer, "flapping.explain");
+    if (sentence.is_string()) told.push_back(sentence);
+  }
   const bool receives = known && find_member(*client, "delivery.receives") == Json(true);
   if (!options.topic.empty()) {
     if (known) told = find_member(*client, "delivery.reasons");
