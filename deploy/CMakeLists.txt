@@ -40,7 +40,8 @@ add_custom_command(OUTPUT ${PACKED}/naru.bash
   DEPENDS naru VERBATIM)
 add_custom_target(naru_package_files DEPENDS ${packed_files} ${PACKED}/naru.bash)
 
-install(FILES systemd/naru.service DESTINATION lib/systemd/system COMPONENT system)
+install(FILES systemd/naru.service systemd/naru-backup.service systemd/naru-backup.timer
+        DESTINATION lib/systemd/system COMPONENT system)
 install(PROGRAMS systemd/explain_start.sh DESTINATION lib/naru RENAME explain-start COMPONENT system)
 # Outside of the prefix, as Debian has it.
 install(FILES deb/naru.conf DESTINATION /etc/naru COMPONENT system)

@@ -71,6 +71,8 @@ struct Config : AccessConfig,
   Millis commit_interval{0};
   OnCorrupt store_on_corrupt = OnCorrupt::automatic;
   Millis store_verify_interval{0};
+  std::string backup_directory;  // Empty if no backups are expected.
+  Millis backup_interval{0};
   DowntimeCounts downtime_counts = DowntimeCounts::automatic;
   std::uint64_t write_buffer = 0;
   std::uint8_t stream_disk_percent = 0;  // Above it that much is refused.

@@ -16,6 +16,7 @@ archive=$(cd "$(dirname "$0")" && pwd -P)
 home=/opt/naru
 config=/etc/naru/naru.conf
 unit=/usr/local/lib/systemd/system/naru.service
+backup_units="naru-backup.service naru-backup.timer"
 # Each has a link of the same name below /usr/local.
 linked="bin/narud bin/naru share/man/man1/naru.1.gz share/man/man8/narud.8.gz share/doc/naru
         share/bash-completion/completions/naru"
@@ -118,6 +119,9 @@ install_unit() {
   [ ! -e $unit ] || is_new=no
   mkdir -p "$(dirname $unit)"
   relocate $home/lib/systemd/system/naru.service > $unit
+  for each in $backup_units; do
+    relocate "$home/lib/systemd/system/$each" > "$(dirname $unit)/$each"
+  done
   has_systemd || return 0
   systemctl daemon-reload
   [ $is_new = no ] || systemctl --quiet enable naru.service
@@ -154,7 +158,11 @@ install_naru() {
 
 remove_naru() {
   [ -e $home/.installed ] || die "Naru is not installed in $home"
-  if has_systemd && [ -e $unit ]; then systemctl --quiet disable --now naru.service; fi
+  if has_systemd && [ -e $unit ]; then
+    systemctl --quiet disable --now naru.service
+    systemctl --quiet disable --now naru-backup.timer || true
+  fi
+  for each in $backup_units; do rm -f "$(dirname $unit)/$each"; done
   for each in $linked; do
     [ "$(readlink "/usr/local/$each")" != "$home/$each" ] || rm "/usr/local/$each"
   done

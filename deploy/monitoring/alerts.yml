@@ -73,6 +73,13 @@ groups:
         annotations:
           summary: "The clock of {{ $labels.instance }} is wrong"
           description: Synchronize it. Certificates and AWS signatures depend on it.
+      - alert: NaruBackupOverdue
+        expr: naru_backup_overdue > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A backup of {{ $labels.instance }} is overdue"
+          description: Run systemctl status naru-backup, and search the log for backup_failed.
       - alert: NaruCertificateExpires
         expr: naru_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m

@@ -107,7 +107,13 @@ class Control {
   virtual awaitable<Result<BackupTold>> back_up_cluster(std::string directory) {
     return backup(std::move(directory));
   }
-  // Serves a step of that for another node.
+  // Takes either kind inside `directory`, and deletes all but the newest `keep` of that series.
+  virtual awaitable<Result<BackupTold>> back_up_in_series(std::string /*directory*/,
+                                                          std::size_t /*keep*/,
+                                                          bool /*is_cluster*/) {
+    co_return Error{Errc::unavailable, "this node keeps no series of backups"};
+  }
+  // Serves a step of a cluster's backup for another node.
   virtual awaitable<HttpResponse> answer_backup_step(Bytes /*body*/) {
     co_return HttpResponse{404, {}, {}, {}};
   }

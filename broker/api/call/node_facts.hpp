@@ -77,6 +77,7 @@ struct NodeFacts {
   std::uint64_t memory_used = 0, memory_limit = 0;  // In bytes.
   bool memory_is_high = false;                      // New work is refused for it.
   std::optional<NodeUsage> usage;
+  bool is_backup_overdue = false;
   Bytes command_prefix = "vehicles";
 };
 
@@ -108,6 +109,7 @@ struct BackupTold {
   WallMillis taken_at = 0;
   std::uint64_t files = 0;
   std::uint64_t bytes = 0;
+  std::vector<std::string> deleted{};  // Older backups, if there was a number to keep.
 };
 
 // What a reload of the configuration came to.

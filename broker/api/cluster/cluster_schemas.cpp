@@ -208,10 +208,12 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::cluster_sche
     writes_stopped:bool Whether the store has stopped writes
     journal!{int?} The numbers of the `first` and `last` journal entries)"},
   {"BackupRequest", "Where to write a backup", R"(
-    directory!str An absolute path on the server that does not exist)"},
+    directory!str An absolute path on the server that does not exist, or with `keep` its parent
+    keep:int? Names the backup by its time, and deletes all but this many of such backups)"},
   {"Backup", "A backup that is on disk", R"(
     directory!str Its path
     taken_at!int Its time
+    deleted:[str] With `keep`, the paths of the backups that were deleted
     files!int The number of its files
     bytes!int Its size)"},
   {"EntryRequest", "A change of the record set", R"(

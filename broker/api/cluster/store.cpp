@@ -35,6 +35,23 @@ Json store_json(const StoreFacts& facts) {
   return json;
 }
 
+// Returns 0 if the request has no such number.
+Result<std::size_t> backups_to_keep(const Json& body) {
+  constexpr std::uint64_t keep_max = 10'000;
+  const Json keep = body.value("keep", Json{});
+  if (keep.is_null()) return std::size_t{0};
+  const std::uint64_t number = keep.is_number_unsigned() ? keep.get<std::uint64_t>() : 0;
+  if (number >= 1 && number <= keep_max) return static_cast<std::size_t>(number);
+  return Error{Errc::invalid, "keep must be a whole number from 1 to " + std::to_string(keep_max)};
+}
+
+awaitable<Result<BackupTold>> begin_taking(Control* control, std::string directory,
+                                           std::size_t keep, bool is_cluster) {
+  if (keep != 0) return control->back_up_in_series(std::move(directory), keep, is_cluster);
+  if (is_cluster) return control->back_up_cluster(std::move(directory));
+  return control->backup(std::move(directory));
+}
+
 }  // namespace
 
 // GET /v1/store
@@ -52,7 +69,7 @@ Answer answer_backup_peer(Call call) {
   return call.control->answer_backup_step(std::move(call.request.body));
 }
 
-// POST /v1/store/backup and /v1/cluster/backup {"directory": "/absolute/path"}
+// POST /v1/store/backup and /v1/cluster/backup {"directory": "/absolute/path", "keep": 7}
 Answer post_backup(Call call) {
   const auto body = parse_json(call.request.body);
   if (!body || !body->is_object() || !body->contains("directory") ||
@@ -60,8 +77,9 @@ Answer post_backup(Call call) {
     co_return refuse(400, "the body must be {\"directory\": \"/absolute/path\"}");
   }
   const auto directory = (*body)["directory"].get<std::string>();
-  auto taking = call.request.path[1] == "cluster" ? call.control->back_up_cluster(directory)
-                                                  : call.control->backup(directory);
+  const Result<std::size_t> keep = backups_to_keep(*body);
+  if (!keep) co_return refuse(keep.error());
+  auto taking = begin_taking(call.control, directory, *keep, call.request.path[1] == "cluster");
   const Result<BackupTold> told = co_await std::move(taking);
   if (!told) {
     log(Severity::error, "backup_failed", {{"reason", told.error().text}});
@@ -73,6 +91,9 @@ Answer post_backup(Call call) {
   json["taken_at"] = told->taken_at;
   json["files"] = told->files;
   json["bytes"] = told->bytes;
+  for (const std::string& each : told->deleted)
+    log(Severity::notice, "backup_deleted", {{"directory", each}});
+  if (*keep != 0) json["deleted"] = told->deleted;
   co_return reply(json, 201);
 }
 

@@ -26,6 +26,7 @@ struct NodeStats {
   std::uint64_t memory_used = 0, memory_limit = 0, memory_high = 0;
   std::uint64_t room_streams = 0, room_sessions = 0, room_commands = 0;
   std::uint64_t store_log = 0, store_buffers = 0, store_files = 0, writes_stopped = 0;
+  std::uint64_t backup_overdue = 0;
 };
 
 struct BridgeStats {

@@ -49,6 +49,7 @@ void add_facts(Scrape& scrape, const NodeFacts& facts) {
   scrape.version = facts.version;
   node.uptime = facts.uptime_s;
   node.problems = facts.problems.size();
+  node.backup_overdue = facts.is_backup_overdue ? 1 : 0;
   node.subscriptions = facts.subscriptions;
   node.commits = facts.commits.commits;
   node.units = facts.commits.units;

@@ -33,6 +33,7 @@ constexpr std::uint64_t definition_wait_rounds = 5;
 constexpr std::uint64_t rule_sync_rounds = 5, rule_watch_rounds = 5;
 constexpr std::uint64_t settings_check_rounds = 2;
 constexpr std::uint64_t certificate_check_rounds = 2, flapping_watch_rounds = 2;
+constexpr std::uint64_t backup_scan_rounds = 60;
 constexpr std::uint64_t journal_trim_rounds = 30;
 constexpr std::uint64_t full_disk_trim_rounds = 2;
 
@@ -170,9 +171,7 @@ void Housekeeper::do_round(std::uint64_t round) {
   store_.log_guard.check(*store_.kv);
   key_sets_.tick();
   if (round % backup_scan_rounds == 1) status_.backup_watch.request_scan(clock_.wall());
-  if (round % certificate_check_rounds == 0 &&
-      applies(membership_.behaviour->in_force(), Difference::tls_files_watched))
-    reloader_.check_certificates();
+  if (round % certificate_check_rounds == 0) reloader_.check_certificates();
   if (!config_.cluster.name.empty() && round % rule_sync_rounds == 1) {
     boost::asio::co_spawn(shards_[0]->context(), follow_rules(&control_), boost::asio::detached);
   }

@@ -84,19 +84,11 @@ class Node {
   NodeStatus status_{config_, clock_, store_,   threads_, resources_, membership_, listeners_,
                      routes_, rules_, bridges_, sinks_,   sources_,   reloader_};
   Reloader reloader_;
-  NodeControl control_{status_, shards_, rules_, sinks_, reloader_};
-  Housekeeper housekeeper_{config_,
-                           clock_,
-                           store_,
-                           shards_,
-                           rules_,
-                           resources_,
-                           control_,
-                           membership_,
-                           access_.key_sets(),
-                           status_,
-                           reloader_,
-                           threads_};
+  NodeControl control_{status_, shards_, rules_, sinks_, reloader_, status_.backup_watch};
+  Housekeeper housekeeper_{config_,  clock_,      store_,
+                           shards_,  rules_,      resources_,
+                           control_, membership_, access_.key_sets(),
+                           status_,  reloader_,   threads_};
   Pulse pulse_;
   bool is_stopped_ = false;
 };

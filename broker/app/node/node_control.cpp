@@ -12,6 +12,7 @@
 #include "broker/api/streams/stream_routes.hpp"
 #include "broker/app/node/cluster_backup.hpp"
 #include "broker/app/store/backup.hpp"
+#include "broker/app/store/backup_series.hpp"
 #include "storage/base/log.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -235,6 +236,30 @@ awaitable<Result<BackupTold>> NodeControl::back_up_cluster(std::string directory
   ClusterBackup whole{*this, backup_source_, std::bind_front(&NodeControl::run_file_work, this)};
   auto taking = whole.take(std::move(directory));
   co_return co_await std::move(taking);
+}
+
+awaitable<Result<BackupTold>> NodeControl::back_up_in_series(std::string directory,
+                                                             std::size_t keep, bool is_cluster) {
+  const BackupSeries series =
+      is_cluster ? BackupSeries::of_cluster(directory, node_.config.cluster.name)
+                 : BackupSeries::of_node(directory, node_id_text(node_.store.node.node));
+  const std::string path = series.next_path(wall()).string();
+  auto taking = is_cluster ? back_up_cluster(path) : backup(path);
+  Result<BackupTold> taken = co_await std::move(taking);
+  if (!taken) co_return taken;
+  auto told = std::make_shared<BackupTold>(std::move(*taken));
+  auto adding = run_file_work([this, series, told, keep]() -> Result<void> {
+    auto deleted = series.add({told->directory, told->taken_at}, keep);
+    backups_.scan(told->taken_at);
+    if (!deleted) return deleted.error();
+    told->deleted = std::move(*deleted);
+    return {};
+  });
+  const Result<void> added = co_await std::move(adding);
+  if (added) co_return std::move(*told);
+  co_return Error{Errc::io,
+                  "the backup " + path +
+                      " is complete, but older ones were not all deleted: " + added.error().text};
 }
 
 awaitable<HttpResponse> NodeControl::answer_backup_step(Bytes body) {

@@ -17,8 +17,13 @@ class NodeControl final : public Control {
  public:
   // `node` gives read access to every part; the other arguments are the parts that requests change.
   NodeControl(const NodeStatus& node, const Shards& shards, RuleBook& rules, Sinks& sinks,
-              Reloader& reloader)
-      : node_(node), shards_(shards), rules_(rules), sinks_(sinks), reloader_(reloader) {}
+              Reloader& reloader, BackupWatch& backups)
+      : node_(node),
+        shards_(shards),
+        rules_(rules),
+        sinks_(sinks),
+        reloader_(reloader),
+        backups_(backups) {}
 
   std::vector<MemberFacts> members() const override { return node_.membership.members(); }
   void give_up_member(std::uint16_t number, bool is_forced) override;
@@ -60,6 +65,8 @@ class NodeControl final : public Control {
   awaitable<StoreFacts> store_facts() override;
   awaitable<Result<BackupTold>> backup(std::string directory) override;
   awaitable<Result<BackupTold>> back_up_cluster(std::string directory) override;
+  awaitable<Result<BackupTold>> back_up_in_series(std::string directory, std::size_t keep,
+                                                  bool is_cluster) override;
   awaitable<HttpResponse> answer_backup_step(Bytes body) override;
   awaitable<ReloadOutcome> reload() override;
   awaitable<Result<void>> check_definition(BytesView kind, Bytes name, Bytes json) override;
@@ -82,6 +89,7 @@ class NodeControl final : public Control {
   RuleBook& rules_;
   Sinks& sinks_;
   Reloader& reloader_;
+  BackupWatch& backups_;
   BackupSource backup_source_{*this, node_, std::bind_front(&NodeControl::run_file_work, this)};
 };
 

@@ -217,6 +217,8 @@ std::vector<std::string> NodeStatus::own_warnings() const {
   std::ranges::move(certificates_of(*this).warnings, std::back_inserter(warnings));
   std::ranges::move(reloader.certificate_warnings(), std::back_inserter(warnings));
   std::ranges::copy(flapping_watch.warnings(), std::back_inserter(warnings));
+  if (const std::string text = backup_watch.warning(clock.wall()); !text.empty())
+    warnings.push_back(text);
   return warnings;
 }
 
@@ -236,6 +238,7 @@ NodeFacts NodeStatus::gather() const {
                              each.retention_bytes});
   }
   facts.expiries = certificates_of(*this).expiries;
+  facts.is_backup_overdue = !backup_watch.warning(clock.wall()).empty();
   facts.rule_switches = rules.switches();
   const storage::Committer::Stats stats = threads.committer->stats();
   facts.commits = {stats.commits, stats.units,        stats.bytes,

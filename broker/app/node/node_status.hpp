@@ -10,6 +10,7 @@
 
 #include "broker/api/call/node_facts.hpp"
 #include "broker/app/access/listeners.hpp"
+#include "broker/app/node/backup_watch.hpp"
 #include "broker/app/node/cluster_membership.hpp"
 #include "broker/app/node/flapping_watch.hpp"
 #include "broker/app/node/resource_watch.hpp"
@@ -50,6 +51,7 @@ struct NodeStatus {
   const Reloader& reloader;
   RuleWatch rule_watch{};
   FlappingWatch flapping_watch{};
+  BackupWatch backup_watch{config, store, threads};
 };
 
 }  // namespace naru::broker

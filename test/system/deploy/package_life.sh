@@ -142,6 +142,8 @@ check "the default configuration is good" narud --check -c /etc/naru/naru.conf
 check "only this machine can connect" not grep -qE '^(listener|port|bind_address)' /etc/naru/naru.conf
 check "the service is enabled" test -L /etc/systemd/system/multi-user.target.wants/naru.service
 check "the unit is there" test -f /lib/systemd/system/naru.service
+check "the backup timer is there" test -f /lib/systemd/system/naru-backup.timer
+check "the backup timer is off" not test -L /etc/systemd/system/timers.target.wants/naru-backup.timer
 check "manual pages are there" test -f /usr/share/man/man1/naru.1.gz -a -f /usr/share/man/man8/narud.8.gz
 check "words complete" bash -c '. /usr/share/bash-completion/completions/naru && complete -p naru'
 check "the broker serves" serve publish_one

@@ -30,6 +30,7 @@ struct StoreOptions {
   int lane = -1;
   std::uint64_t limit = 0;
   std::string directory;
+  unsigned keep = 0;  // 0 without --keep.
   std::string data = "./var";
   bool holds_commands = false;
   bool is_cluster = false;
@@ -53,7 +54,8 @@ Outcome run_backup(const Invocation& invocation, const StoreOptions& options) {
   if (broker->is_remote() && !options.directory.starts_with('/')) {
     return Error{Errc::invalid, "with --url, give an absolute path on the broker's machine"};
   }
-  const Json body{{"directory", std::filesystem::absolute(options.directory).string()}};
+  Json body{{"directory", std::filesystem::absolute(options.directory).string()}};
+  if (options.keep != 0) body["keep"] = options.keep;
   const auto taken =
       broker->call({.method = "POST",
                     .path = options.is_cluster ? "/v1/cluster/backup" : "/v1/store/backup",
@@ -61,6 +63,8 @@ Outcome run_backup(const Invocation& invocation, const StoreOptions& options) {
                     .limit = backup_time});
   if (!taken) return taken.error();
   print_leaves(*taken, invocation.json);
+  if (options.keep != 0 && !taken->contains("deleted"))
+    return Error{Errc::unavailable, "the broker has ignored --keep; upgrade it"};
   return ExitCode::done;
 }
 
@@ -225,6 +229,14 @@ CLI::App* add(CLI::App& parent, Invocation& invocation, const char* name, const 
   return command;
 }
 
+void add_keep(CLI::App* command, const Options& options) {
+  command
+      ->add_option("--keep", options->keep,
+                   "Create the backup inside the directory, and keep only the newest N of those")
+      ->type_name("N")
+      ->check(CLI::Range(1U, 10'000U).description(""));
+}
+
 void add_data(CLI::App* command, const Options& options) {
   command->add_option("--data", options->data, "The data directory; narud must not be running")
       ->type_name("PATH")
@@ -241,6 +253,7 @@ void add_cluster_backup_commands(CLI::App& cluster, Invocation& invocation) {
       add(cluster, invocation, "backup", "Back up the whole cluster to a directory of this node",
           options, run_backup);
   backup->footer("Example: naru cluster backup /backup/fleet-monday");
+  add_keep(backup, options);
   CLI::App* restore = add(cluster, invocation, "restore",
                           "Restore such a backup for the first node of a new cluster", options,
                           run_cluster_restore);
@@ -265,9 +278,10 @@ void add_store_command(CLI::App& app, Invocation& invocation) {
   CLI::App* backup = add(*store, invocation, "backup", "Back up the store of the running broker",
                          options, run_backup);
   backup->footer("Example: naru store backup /backup/naru-monday");
+  add_keep(backup, options);
   backup
       ->add_option("directory", options->directory,
-                   "Backup directory; must not exist, narud creates it")
+                   "Backup directory; must not exist, except with --keep")
       ->required()
       ->check(refuse_empty);
   CLI::App* restore = add(*store, invocation, "restore", "Restore a backup into a data directory",
