@@ -506,7 +506,9 @@ void Publisher::append(std::vector<hop::StreamAppend> appends, const Waiter& wai
   const auto is_away = [&](const hop::StreamAppend& append) {
     return settings_.leader_of(append.lane) == nowhere;
   };
-  if (std::ranges::any_of(appends, is_away)) {  // Then none, so that none is stored twice.
+  // Several records are refused together, so that a repeat stores none twice. A single record
+  // waits for its lane's next leader, as a publish does.
+  if (appends.size() > 1 && std::ranges::any_of(appends, is_away)) {
     refuse(open, reply.number);
     appends.clear();
   }
