@@ -291,7 +291,13 @@ unsigned Acl::first_line_writing(BytesView filter) const {
   for (const std::vector<Rule>& rules : file_->sections) {
     for (const Rule& rule : rules) consider(rule, rule.filter);
   }
-  for (const Pattern& pattern : *patterns_) consider(pattern, pattern.filter.shape());
+  for (const Pattern& pattern : *patterns_) {
+    // A device's own subtree, as in vehicles/%u/#, is not meant for any topic in particular.
+    const Bytes& shape = pattern.filter.shape();
+    const bool is_own_subtree = !pattern.filter.variables().empty() && shape.ends_with("/#") &&
+                                std::ranges::count(shape, '/') < std::ranges::count(filter, '/');
+    if (!is_own_subtree) consider(pattern, shape);
+  }
   return first;
 }
 

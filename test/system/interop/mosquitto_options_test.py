@@ -77,6 +77,8 @@ def test_the_check_names_the_lower_default_packet_size(tmp_path, line, is_named)
     ("user office\ntopic write vehicles/+/commands/#", "", True),
     ("user office\ntopic write vehicles/+/commands/#", "commands false", False),
     ("topic read vehicles/#\npattern write vehicles/%c/commands/+/reply", "", False),
+    ("topic read vehicles/#\npattern readwrite vehicles/%u/#", "", False),
+    ("topic read vehicles/#\npattern write vehicles/%u/commands/#", "", True),
 ])
 def test_the_check_names_an_acl_that_grants_command_topics(tmp_path, acl, line, is_named):
     (tmp_path / "acl").write_text(acl)
