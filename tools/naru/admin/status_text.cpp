@@ -57,17 +57,27 @@ std::string list_nonzero(const Json& object, std::initializer_list<StatusCounter
   return list;
 }
 
+// Returns the length of the first line. A command between backticks counts as one word.
+std::size_t first_line_length(std::string_view text, std::size_t width) {
+  std::size_t end = 0;
+  bool is_quoted = false;
+  for (std::size_t at = 0; at <= text.size() && (at <= width || end == 0); ++at) {
+    if (at == text.size() || (text[at] == ' ' && !is_quoted)) {
+      end = at;
+    } else if (text[at] == '`') {
+      is_quoted = !is_quoted;
+    }
+  }
+  return end;
+}
+
 // Appends a labelled row, unless `value` is empty. A long value wraps at spaces; a word that is
 // longer than a line stays whole, so that a path can be copied. Widths are counted in bytes, which
 // at worst wraps UTF-8 early.
 void append_status_row(std::string& out, std::string_view label, std::string_view value) {
   constexpr std::size_t width = status_columns - status_label_columns;
   while (!value.empty()) {
-    std::size_t end = value.size();
-    if (end > width) {
-      const std::size_t space = value.rfind(' ', width);
-      end = space != std::string_view::npos ? space : std::min(value.find(' '), end);
-    }
+    const std::size_t end = first_line_length(value, width);
     out.append(label).append(status_label_columns - label.size(), ' ');
     out.append(value.substr(0, end)).append("\n");
     value.remove_prefix(std::min(end + 1, value.size()));

@@ -101,6 +101,9 @@ TEST_CASE("The status summary wraps problems in full, directly after the health"
   CHECK_THAT(status_text(status, Json()),
              Catch::StartsWith("health     red\nproblem    " + fits + "\n           remedy\n" +
                                "problem    " + too_long + "\n           remedy\nnode "));
+  status["problems"] = Json::array({fits.substr(22) + " `naru clients forget /bin/x`"});
+  CHECK_THAT(status_text(status, Json()),
+             Catch::Contains("\n           `naru clients forget /bin"));
 }
 
 TEST_CASE("The status summary escapes control characters", "[tools]") {
