@@ -165,6 +165,8 @@ def test_a_range_spares_other_times_and_readers_lose_nothing(start_broker, join,
     end = now()
     car.ping()
     report(car, CAR, KEPT, speed=0)
+    now()  # The erasure also takes the values that arrived in the millisecond of an erased record.
+    car.ping()
     report(car, CAR, SECRET, ts=end - 1)  # A late upload.
     for note, at in (SECRET, end - 1), (KEPT, end + 1):  # Dead letters, since they have no key.
         car.publish(f"orders/{CAR}", json.dumps({"note": note, "ts": at}), 1)
