@@ -171,7 +171,9 @@ void Housekeeper::do_round(std::uint64_t round) {
   store_.log_guard.check(*store_.kv);
   key_sets_.tick();
   if (round % backup_scan_rounds == 1) status_.backup_watch.request_scan(clock_.wall());
-  if (round % certificate_check_rounds == 0) reloader_.check_certificates();
+  if (round % certificate_check_rounds == 0 &&
+      applies(membership_.behaviour->in_force(), Difference::tls_files_watched))
+    reloader_.check_certificates();
   if (!config_.cluster.name.empty() && round % rule_sync_rounds == 1) {
     boost::asio::co_spawn(shards_[0]->context(), follow_rules(&control_), boost::asio::detached);
   }
