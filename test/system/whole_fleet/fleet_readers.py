@@ -19,7 +19,7 @@ READERS = []
 NOT_READING = {
     "": "naru",
     "naru": "acl bench ca campaign cluster cmd config demo devices drain drill fleet import passwd "
-    "pub retained rule store stream token user alert trip zone mapping",
+    "pub retained rule store stream token user alert trip zone mapping context",
     "naru acl": "delete set",
     "naru alert": "ack delete set",
     "naru bench": "connect fan-in fan-out filters idle mixed offline pairs retained storm",
@@ -30,6 +30,7 @@ NOT_READING = {
     "naru cluster": "backup init restart-lanes restore retire upgrade",
     "naru cmd": "cancel send",
     "naru config": "reload",
+    "naru context": "delete list set use",
     "naru devices": "erase import-tags",
     "naru drill": "sim",
     "naru lanes": "move",
@@ -362,6 +363,8 @@ def streams(read, model):
     path = read.path("streams/{}/lanes", "telemetry")
     lanes = [lane for node in read.site.running() for lane in node.get(path)["lanes"]]
     assert sum(lane["end"] - lane["first"] for lane in lanes) == counts["telemetry"]
+    totals = table(read.get("totals")["streams"], "name", "records")
+    assert totals["telemetry"] == counts["telemetry"]
     for name, position in model.consumers.items():
         unread = read.get("streams/{}/records?consumer={}&limit=1000", "telemetry", name)
         check_records(model, unread["records"], telemetry[position:])
