@@ -29,6 +29,7 @@ VARYING = {
     **OPEN_COMMAND_STATES,
     r"\b[0-9a-f]{64}\b": "CERTIFICATE_ID",
     r"(?m)^\d+ 127\.0\.0\.\d:\d+ .*": "NODE",  # Leaders are still moving.
+    r"(?m)(^node-127\.0\.0\.\d \d+ % .*\n?)+": "LOAD\n",  # A peer may not have reported yet.
     r"(?m)^(main telemetry) .*": r"\1 PROGRESS",
     r"(?m)^(files|bytes|version) \d+$": r"\1 COUNT",
     r"@\[[\d.]+\]": "@[UNIX_SECONDS]",
