@@ -21,7 +21,7 @@ def steps():
 
 def is_defined(name, path):
     function, argument = re.fullmatch(r"(\w+)\((\w*)\)", name).groups()
-    return re.search(rf"::{function}\([^;{{]*{argument}", path.read_text())
+    return re.search(rf"(?m)(::|^\w\S* ){function}\([^;{{]*{argument}", path.read_text())
 
 
 class ReadingOrderTest(unittest.TestCase):
