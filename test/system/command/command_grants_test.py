@@ -38,8 +38,7 @@ def start_centre(start_broker, tmp_path):
     return start
 
 
-def reload(broker, sections):
-    broker.sections = sections
+def reload(broker):
     broker.write_config()
     naru(broker, "config", "reload")
 
@@ -153,14 +152,14 @@ def test_removing_a_grant_cancels_its_open_commands(start_centre, join, restarts
         publish_command(kiosk, device, "c")
     ids = {device: commands_of(centre, device)[0]["id"] for device in ("car1", "car2")}
 
-    def change(sections):
-        centre.sections = sections
-        centre.restart() if restarts else reload(centre, sections)
+    def change(old, new):
+        centre.sections = centre.sections.replace(old, new)
+        centre.restart() if restarts else reload(centre)
 
-    change(SECTIONS.replace("match car*", "match car1"))
+    change("match car*", "match car1")
     assert "grant" in await_command(centre, "car2", ids["car2"], "cancelled")["result"]["reason"]
     await_command(centre, "car1", ids["car1"], "queued")
-    change(DEFAULT_SECTIONS)
+    change(GRANTS.replace("match car*", "match car1"), "")
     assert let_quiet(take_commands(join(centre, V5, "car1"))) == []
     await_command(centre, "car1", ids["car1"], "cancelled")
 
@@ -179,7 +178,8 @@ def test_a_message_from_before_the_first_grant_is_no_state(start_broker, join, t
     topic = "$commands/car/state/backend"
     forger = join(broker, will=Will(topic, b"will", 1))
     forger.publish(topic, b"retained", 1, retain=True)
-    reload(broker, DEFAULT_SECTIONS + GRANTS)
+    broker.sections += GRANTS
+    reload(broker)
     backend = follow_states(join(broker, **login("backend")))
     forger.close()
     wait_until(lambda: "the will is no longer authorized" in broker.log())
