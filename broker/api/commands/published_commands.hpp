@@ -20,7 +20,7 @@ Result<HttpRequest> request_of_publish(const PublishedCommand& published);
 
 class PublishedCommands {
  public:
-  // `rate` is that of one user; 0 is no limit.
+  // `rate` is the number of requests that each user may make in a second; 0 means no limit.
   PublishedCommands(const Control& control, Handler api, TokenBucket::Rate rate)
       : control_(control), api_(std::move(api)), rate_(rate) {}
 

@@ -31,7 +31,7 @@ std::string stamp_of_files(std::initializer_list<std::string> paths) {
   return std::move(stamp).str();
 }
 
-// Returns what is expired or not valid yet in `made`, unless the context in use is no better.
+// Returns the date faults of `made`, except for an option that has one in `in_use` too.
 // A file of CAs often has an expired one that nobody needs, which must not block a renewal.
 std::vector<std::string> new_date_faults(const TlsContext& made, const TlsContext& in_use,
                                          WallMillis now) {
