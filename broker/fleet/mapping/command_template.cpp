@@ -29,15 +29,6 @@ Result<void> check_mapping_fields(const FieldList& fields, bool has_result) {
                         (has_result ? ", command.payload and result" : " and command.payload"));
 }
 
-Result<KeyTemplate> parse_mapping_template(BytesView text) {
-  TextFault fault;
-  std::optional<KeyTemplate> parsed = KeyTemplate::parse(text, fault);
-  if (!parsed) return wrong_template(fault.text);
-  if (const auto checked = check_mapping_fields(parsed->fields(), false); !checked)
-    return checked.error();
-  return std::move(*parsed);
-}
-
 // The values of a document, for as long as expressions are evaluated.
 struct DocumentScope {
   DocumentScope(BytesView document, const FieldList& fields)
@@ -63,18 +54,14 @@ Bytes mapping_document(const storage::CommandRow& command, BytesView result) {
   return document.finish();
 }
 
-Result<CommandTemplate> CommandTemplate::parse_topic(BytesView text) {
-  Result<KeyTemplate> parsed = parse_mapping_template(text);
-  if (!parsed) return parsed.error();
-  Result<TextTemplate> made = TextTemplate::for_topic(std::move(*parsed));
-  if (!made) return made.error();
-  return CommandTemplate{std::move(*made)};
-}
-
-Result<CommandTemplate> CommandTemplate::parse_payload(BytesView text) {
-  Result<KeyTemplate> parsed = parse_mapping_template(text);
-  if (!parsed) return parsed.error();
-  Result<TextTemplate> made = TextTemplate::for_body(std::move(*parsed));
+Result<CommandTemplate> CommandTemplate::parse(BytesView text,
+                                               Result<TextTemplate> (*make)(KeyTemplate)) {
+  TextFault fault;
+  std::optional<KeyTemplate> parsed = KeyTemplate::parse(text, fault);
+  if (!parsed) return wrong_template(fault.text);
+  if (const auto checked = check_mapping_fields(parsed->fields(), false); !checked)
+    return checked.error();
+  Result<TextTemplate> made = make(std::move(*parsed));
   if (!made) return made.error();
   return CommandTemplate{std::move(*made)};
 }

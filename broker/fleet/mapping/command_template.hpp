@@ -19,14 +19,19 @@ Bytes mapping_document(const storage::CommandRow& command, BytesView result = {}
 class CommandTemplate {
  public:
   // See TextTemplate for what a value can become.
-  static Result<CommandTemplate> parse_topic(BytesView text);
-  static Result<CommandTemplate> parse_payload(BytesView text);
+  static Result<CommandTemplate> parse_topic(BytesView text) {
+    return parse(text, TextTemplate::for_topic);
+  }
+  static Result<CommandTemplate> parse_payload(BytesView text) {
+    return parse(text, TextTemplate::for_body);
+  }
 
   Result<Bytes> fill(BytesView document) const;
   bool reads_name() const;
 
  private:
   explicit CommandTemplate(TextTemplate text) : text_(std::move(text)) {}
+  static Result<CommandTemplate> parse(BytesView text, Result<TextTemplate> (*make)(KeyTemplate));
 
   TextTemplate text_;
 };
