@@ -55,7 +55,7 @@ std::optional<ConfigFault> find_grant_fault(const CommandGrantConfig& grant, con
 
 MappingText text_of_mapping(const MappingConfig& each) {
   return {each.name,   each.match,          each.commands,    each.topic, each.payload,
-          each.result, each.succeeded_when, each.failed_when, each.via};
+          each.result, each.succeeded_when, each.failed_when, each.via,   each.availability};
 }
 
 }  // namespace
@@ -82,6 +82,7 @@ const std::vector<OptionRow<MappingConfig>>& mapping_options() {
     option<&MappingConfig::succeeded_when>({.key = "succeeded_when", .help = "Condition on such a message that makes the command succeeded."}),
     option<&MappingConfig::failed_when>({.key = "failed_when", .help = "Condition that makes it failed. It is checked first."}),
     option<&MappingConfig::via>({.key = "via", .help = "User name and client id of the program that serves these devices, such as zigbee2mqtt. If not set, each device connects with its own id."}),
+    option<&MappingConfig::availability>({.key = "availability", .help = "With via: topic filter on which that program reports a device as online or offline. One level must be ${device}."}),
   };
   return rows;
 }

@@ -30,7 +30,7 @@ struct CommandGrantConfig {
 struct MappingConfig {
   std::string name;
   std::vector<std::string> match, commands;
-  std::string topic, payload, result, succeeded_when, failed_when, via;
+  std::string topic, payload, result, succeeded_when, failed_when, via, availability;
   KeyPlaces places;
 
   bool operator==(const MappingConfig&) const = default;

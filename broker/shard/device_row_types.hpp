@@ -44,6 +44,7 @@ bool decode_device_row(DeviceRowKind kind, BytesView value, const Visitor& visit
     case DeviceRowKind::sender: return as("sender", CommandSender{});
     case DeviceRowKind::mqtt_sender: return as("mqtt_sender", MqttSender{});
     case DeviceRowKind::mapped: return as("mapped", MappedRow{});
+    case DeviceRowKind::served: return as("served", ServedRow{});
     case DeviceRowKind::measurement_times: return as("measurement_times", MeasurementRow{});
     case DeviceRowKind::timed_guard: return as("timed_guard", TimedGuard{});
     case DeviceRowKind::fix_doubt: return as("fix_doubt", FixDoubtRow{});

@@ -426,6 +426,8 @@ struct ShardCore::To {
   void operator()(hop::RecipientQuery& h) const { shard.devices_->mappings.on(h); }
   void operator()(hop::RecipientCheck& h) const { shard.front_->mapped_devices().on(h); }
   void operator()(hop::RecipientAnswer& h) const { shard.devices_->mappings.on(h); }
+  void operator()(hop::ProgramQuery& h) const { shard.devices_->mappings.presence().on(h); }
+  void operator()(hop::ProgramAnswer& h) const { shard.devices_->mappings.presence().on(h); }
   void operator()(hop::MappedCommand& h) const { shard.front_->mapped_devices().on(h); }
   void operator()(hop::Attach& h) const { shard.lanes_.on(h); }
   void operator()(hop::Detach& h) const { shard.lanes_.on(h); }

@@ -14,7 +14,7 @@ ShardFleet::ShardFleet(LaneContext& context, LaneParts& parts, Publisher& publis
       aws_iot(context, fleet.replies(), shadows, jobs),
       lorawan(context, parts.rows, parts.commands, parts.outboxes, publisher, fleet.presence(),
               fleet.states()),
-      mappings(context, parts.clients, parts.rows, parts.commands) {
+      mappings(context, parts, fleet.presence()) {
   configure(context.settings.fleet);
 }
 

@@ -52,6 +52,7 @@ enum class DeviceRowKind : char {
   // These need format version 5.
   mqtt_sender = 'k',
   mapped = 'j',
+  served = 'z',
 };
 
 // Returns true for the kinds of row that telemetry changes.

@@ -15,7 +15,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   using namespace naru;
   using namespace naru::broker;
   BytesView rest{reinterpret_cast<const char*>(data), size};
-  MappingText text{"m", {"*"}, {}, {}, {}, "r/${device}"};
+  MappingText text{"m", {"*"}, {}, {}, {}, "r/${device}", {}, {}, "plug", "a/${device}"};
   for (Bytes* const line : {&text.topic, &text.payload, &text.succeeded_when})
     *line = take_until(rest, '\n');
   const Result<Mapping> mapping = Mapping::compile(text);
@@ -30,6 +30,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   message.sender = "plug";
   message.payload = rest;
   if (const auto outcome = mapping->judge(command, message)) NARU_CHECK(is_json(outcome->result));
+  message.topic = "a/plug";
+  NARU_CHECK(mapping->sighting_of("plug", message) != Sighting::report);
   const Result<Mapping::Outline> outline = mapping->outline(command);
   if (!outline) return 0;
   const Bytes& topic = outline->topic;

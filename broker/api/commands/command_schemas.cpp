@@ -16,7 +16,8 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
     result:str The topic filter of the result
     succeeded_when:str The condition on such a message that makes the command `succeeded`
     failed_when:str The condition that makes it `failed`
-    via:str The user name and client id of the program that serves the devices)"},
+    via:str The user name and client id of the program that serves the devices
+    availability:str The topic filter on which that program reports a device as online or offline)"},
   {"Mapping", "A mapping", R"(
     name!str Its name
     version:int With `with_version`: the value for `if_version`

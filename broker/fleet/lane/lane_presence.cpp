@@ -262,8 +262,9 @@ void LanePresence::sweep(LaneState& lane) {
   for (const auto& [last_seen, device] : offline) {
     if (rows <= kept && last_seen + settings.device_retention > context_.wall) break;
     rows_.put(lane, {DeviceRowKind::presence, device}, {}, unit);
-    const DeviceRowName lorawan{DeviceRowKind::lorawan, device};
-    if (rows_.latest(lane, lorawan) != nullptr) rows_.put(lane, lorawan, {}, unit);
+    for (const DeviceRowKind kind : {DeviceRowKind::lorawan, DeviceRowKind::served}) {
+      if (rows_.latest(lane, {kind, device}) != nullptr) rows_.put(lane, {kind, device}, {}, unit);
+    }
     rows -= std::min<std::size_t>(rows, 1);
   }
   unit.submit(false);

@@ -7,9 +7,7 @@
 #include "broker/session/context/command_topic.hpp"
 #include "broker/session/context/topic_class.hpp"
 #include "broker/session/hop/state_request.hpp"
-#include "broker/session/leader/device_rows.hpp"
-#include "broker/session/leader/lane_clients.hpp"
-#include "broker/session/leader/lane_commands.hpp"
+#include "broker/session/leader/lane_parts.hpp"
 #include "storage/base/features_5.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -24,6 +22,13 @@ Bytes not_connected(BytesView client_id) {
 }
 
 }  // namespace
+
+LaneMappings::LaneMappings(LaneContext& context, LaneParts& parts, LanePresence& presence)
+    : context_(context),
+      clients_(parts.clients),
+      rows_(parts.rows),
+      commands_(parts.commands),
+      presence_(context, parts, presence) {}
 
 const Bytes* LaneMappings::find_mark(const CommandRow& command) const {
   const LaneState& lane = context_.led(cluster::lane_of(command.device));
@@ -79,6 +84,7 @@ void LaneMappings::note_client(const Bytes& client_id) {
 void LaneMappings::on_tick() {
   if (offered_with_ == context_.settings.fleet.mappings) return;
   offered_with_ = context_.settings.fleet.mappings;
+  presence_.on_mappings_changed();
   context_.each_lane([this](const LaneState& lane) {
     lane.ledger().each([this](const CommandRow& command) {
       if (state_of(command) == CommandState::queued && claims(command))
@@ -98,6 +104,7 @@ void LaneMappings::flush() {
   each_led(connected_,
            [this](LaneState& lane, const Bytes& device) { commands_.follow_open(lane, device); });
   each_led(due_, [this](LaneState& lane, const Bytes& device) { ask_for_recipient(lane, device); });
+  presence_.flush();
 }
 
 const CommandRow* LaneMappings::find_sent(LaneState& lane, BytesView device) const {
@@ -268,6 +275,7 @@ bool LaneMappings::serve(const hop::StreamAppend& append) {
   if (message.topic.starts_with('$')) return false;
   LaneState& lane = context_.led(append.lane);
   UnitDraft unit{context_.units};
+  presence_.on_message(lane, append.key, message, unit);
   const CommandRow* const sent = find_sent(lane, append.key);
   // A result answers only a command that was written before it. A repeat must prove that by its
   // time, and a publish that its client has resent cannot.

@@ -18,6 +18,7 @@
 #include <set>
 
 #include "broker/fleet/lane/device_protocol.hpp"
+#include "broker/fleet/mapping/mapped_presence.hpp"
 #include "broker/fleet/mapping/mapping.hpp"
 #include "broker/session/hop/hops_of_mappings.hpp"
 #include "broker/session/leader/lane_context.hpp"
@@ -32,10 +33,9 @@ class LaneMappings final : public DeviceProtocol {
  public:
   static constexpr WallMillis result_wait = 5'000;
 
-  LaneMappings(LaneContext& context, const LaneClients& clients, DeviceRows& rows,
-               LaneCommands& commands)
-      : context_(context), clients_(clients), rows_(rows), commands_(commands) {}
+  LaneMappings(LaneContext& context, LaneParts& parts, LanePresence& presence);
 
+  MappedPresence& presence() { return presence_; }
   void on(const hop::RecipientReady& ready) { note_client(ready.client_id); }
   void on(const hop::RecipientQuery& query);
   void on(const hop::RecipientAnswer& answer);
@@ -52,6 +52,9 @@ class LaneMappings final : public DeviceProtocol {
   void on_tick() override;
   void flush() override;
   void on_connected(const Presence& presence) override { note_client(presence.client_id); }
+  void on_disconnected(const hop::Detach& detach) override {
+    presence_.on_disconnected(detach.client_id);
+  }
   void on_command_written(LaneState& lane, const CommandRow& command, UnitDraft& unit) override;
   void on_command_settled(LaneState& lane, const CommandRow& command, bool has_failed) override;
   void on_command_released(LaneState& /*lane*/, BytesView device) override { due_.emplace(device); }
@@ -85,6 +88,7 @@ class LaneMappings final : public DeviceProtocol {
   const LaneClients& clients_;
   DeviceRows& rows_;
   LaneCommands& commands_;
+  MappedPresence presence_;
   LaneLocal<TextMap<Device>> devices_{context_.leading};
   // Until flush(): the devices whose next command may be ready, and those that have connected.
   std::set<Bytes> due_, connected_;

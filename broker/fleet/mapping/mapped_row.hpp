@@ -1,7 +1,6 @@
 // broker/fleet/mapping/mapped_row.hpp
 //
-// The row that marks an open command as sent by a mapping. It outlasts changes of the mappings, so
-// the command is never sent a second way. Its fields are a stored format, which needs
+// The device rows of mappings. Their fields are a stored format, which needs
 // feature::mapped_commands.
 #pragma once
 
@@ -9,12 +8,26 @@
 
 namespace naru::broker {
 
+// Marks an open command as sent by a mapping. It outlasts changes of the mappings, so the command
+// is never sent a second way.
 struct MappedRow {
   Bytes mapping;  // Only the mapping of this name can recognize the result.
 
   template <class Archive>
   void fields(Archive& a) {
     a(mapping);
+  }
+};
+
+// What the program behind a mapping's `via` has last reported about a device.
+struct ServedRow {
+  Bytes program;
+  bool is_online = false;
+
+  bool operator==(const ServedRow&) const = default;
+  template <class Archive>
+  void fields(Archive& a) {
+    a(program, is_online);
   }
 };
 

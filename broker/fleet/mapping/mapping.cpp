@@ -11,9 +11,8 @@ namespace {
 
 constexpr std::size_t mapped_topic_bytes = 1'024;
 
-Result<ResultTopic> parse_result_topic(const MappingText& text) {
+Result<ResultTopic> parse_result_topic(const MappingText& text, BytesView rest) {
   ResultTopic topic{{}, std::nullopt, text.match, text.via};
-  BytesView rest = text.result;
   const auto levels = static_cast<std::size_t>(std::ranges::count(rest, '/')) + 1;
   for (std::size_t level = 0; level < levels; ++level) {
     const BytesView name = take_until(rest, '/');
@@ -41,6 +40,13 @@ std::optional<Bytes> json_of_result(BytesView payload) {
   return text;
 }
 
+// The payload is `online` or `offline`, alone or as the member `state` of an object.
+Sighting parse_availability(BytesView payload) {
+  const BytesView state = is_json(payload) ? json_value_at(payload, {"state"}).raw : payload;
+  if (state == "online" || state == R"("online")") return Sighting::online;
+  return state == "offline" || state == R"("offline")" ? Sighting::offline : Sighting::none;
+}
+
 }  // namespace
 
 Result<Mapping> Mapping::compile(const MappingText& text, BytesView* at) {
@@ -59,11 +65,18 @@ Result<Mapping> Mapping::compile(const MappingText& text, BytesView* at) {
       text.payload.empty() ? "${coalesce(command.payload, '')}" : text.payload);
   if (!payload) return fail("payload", payload.error().text);
   Mapping mapping{text, std::move(*topic), std::move(*payload)};
+  if (!text.availability.empty()) {
+    if (text.via.empty())
+      return fail("availability", "it needs via; a device that connects itself has presence");
+    Result<ResultTopic> availability = parse_result_topic(text, text.availability);
+    if (!availability) return fail("availability", availability.error().text);
+    mapping.availability_ = std::move(*availability);
+  }
   if (text.result.empty()) {
     if (text.succeeded_when.empty() && text.failed_when.empty()) return mapping;
     return fail("result", "a condition needs the topic of the result");
   }
-  Result<ResultTopic> result = parse_result_topic(text);
+  Result<ResultTopic> result = parse_result_topic(text, text.result);
   if (!result) return fail("result", result.error().text);
   mapping.result_ = std::move(*result);
   if (text.succeeded_when.empty())
@@ -110,6 +123,16 @@ std::optional<Mapping::Outcome> Mapping::judge(const CommandRow& command,
   return Outcome{CommandState::succeeded, std::move(*result)};
 }
 
+Sighting Mapping::sighting_of(BytesView device, const storage::MessageView& message) const {
+  const auto is_on = [&](const std::optional<ResultTopic>& topic) {
+    return topic && topic->device_of(message.topic, message.sender) == device;
+  };
+  const bool is_availability = is_on(availability_);
+  if (text_.via.empty() || (!is_availability && !is_on(result_))) return Sighting::none;
+  if (message.payload.empty()) return Sighting::removed;
+  return is_availability ? parse_availability(message.payload) : Sighting::report;
+}
+
 const Mapping* MappingSet::find(const CommandRow& command) const {
   const auto found =
       std::ranges::find_if(mappings_, [&](const Mapping& each) { return each.covers(command); });
@@ -131,8 +154,31 @@ std::vector<ResultTopic> MappingSet::result_topics() const {
   std::vector<ResultTopic> topics;
   for (const Mapping& each : mappings_) {
     if (const auto& topic = each.result_topic()) topics.push_back(*topic);
+    if (const auto& topic = each.availability_topic()) topics.push_back(*topic);
   }
   return topics;
+}
+
+std::set<Bytes> MappingSet::programs() const {
+  std::set<Bytes> names;
+  for (const Mapping& each : mappings_) {
+    if (!each.text().via.empty()) names.insert(each.text().via);
+  }
+  return names;
+}
+
+bool MappingSet::is_served_by(BytesView device, BytesView program) const {
+  return std::ranges::any_of(mappings_, [&](const Mapping& each) {
+    return each.text().via == program && matches_any_device(each.text().match, device);
+  });
+}
+
+Sighting MappingSet::sighting_of(BytesView device, const storage::MessageView& message) const {
+  for (const Mapping& each : mappings_) {
+    if (const Sighting found = each.sighting_of(device, message); found != Sighting::none)
+      return found;
+  }
+  return Sighting::none;
 }
 
 }  // namespace naru::broker

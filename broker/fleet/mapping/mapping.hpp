@@ -7,6 +7,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "broker/fleet/mapping/command_template.hpp"
@@ -24,9 +25,18 @@ struct MappingText {
   std::vector<Bytes> commands;  // Empty for all.
   Bytes topic, payload;
   Bytes result{}, succeeded_when{}, failed_when{};
-  Bytes via{};
+  Bytes via{}, availability{};
 
   bool operator==(const MappingText&) const = default;
+};
+
+// What a message of the program behind `via` says about a device.
+enum class Sighting : std::uint8_t {
+  none,
+  report,  // A message on the topic of the results.
+  online,
+  offline,
+  removed,  // An empty message on either topic, with which a program clears a retained one.
 };
 
 class Mapping {
@@ -45,6 +55,7 @@ class Mapping {
 
   const MappingText& text() const { return text_; }
   const std::optional<ResultTopic>& result_topic() const { return result_; }
+  const std::optional<ResultTopic>& availability_topic() const { return availability_; }
   bool covers(const CommandRow& command) const;
   // Returns false if commands of different names can become the same message.
   bool keeps_name() const {
@@ -56,6 +67,7 @@ class Mapping {
   // Returns nothing unless the message is the command's result.
   std::optional<Outcome> judge(const CommandRow& command,
                                const storage::MessageView& message) const;
+  Sighting sighting_of(BytesView device, const storage::MessageView& message) const;
 
  private:
   Mapping(MappingText text, CommandTemplate topic, CommandTemplate payload)
@@ -63,7 +75,7 @@ class Mapping {
 
   MappingText text_;
   CommandTemplate topic_, payload_;
-  std::optional<ResultTopic> result_;
+  std::optional<ResultTopic> result_, availability_;
   std::optional<ResultCondition> succeeded_, failed_;
 };
 
@@ -75,7 +87,12 @@ class MappingSet {
   const Mapping* find(const CommandRow& command) const;
   // Returns the command names that the mappings of this device list.
   std::vector<Bytes> names_of(BytesView device) const;
+  // Returns the topics of the results and of availability.
   std::vector<ResultTopic> result_topics() const;
+  // Returns the values of `via`.
+  std::set<Bytes> programs() const;
+  bool is_served_by(BytesView device, BytesView program) const;
+  Sighting sighting_of(BytesView device, const storage::MessageView& message) const;
 
  private:
   std::vector<Mapping> mappings_;

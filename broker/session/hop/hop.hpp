@@ -54,7 +54,7 @@ using HopKinds = std::variant<
     hop::ReleasePending, hop::DetachAgain, hop::GatewayAttach, hop::GatewayDetach,
     hop::GatewayDropped, hop::CommandRequest, hop::CommandCopy, hop::UnreadableReply,
     hop::RecipientQuery, hop::RecipientCheck, hop::RecipientAnswer, hop::MappedCommand,
-    hop::RecipientReady>;
+    hop::RecipientReady, hop::ProgramQuery, hop::ProgramAnswer>;
 
 // One of them: a std::variant whose copying, moving and ending is compiled in hop.cpp alone. In
 // each file that holds hops the compiler took three seconds for it.

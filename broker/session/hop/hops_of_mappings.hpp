@@ -1,7 +1,7 @@
 // broker/session/hop/hops_of_mappings.hpp
 //
-// The hops that carry a mapped command; broker/fleet/mapping/lane_mappings.hpp has their order. All
-// need feature::mapped_commands.
+// The hops that carry a mapped command; broker/fleet/mapping/lane_mappings.hpp has their order. The
+// last two belong to mapped_presence.hpp. All need feature::mapped_commands.
 //
 // Values that are sent between nodes, so their fields never change.
 #pragma once
@@ -61,6 +61,28 @@ struct MappedCommand {
   template <class Archive>
   void fields(Archive& a) {
     a(connection, message);
+  }
+};
+
+// To the lane of the program that a mapping's `via` names.
+struct ProgramQuery {
+  LaneId lane = 0;  // Any lane that the asking shard leads. The answer goes to its leader.
+  Bytes program;
+  template <class Archive>
+  void fields(Archive& a) {
+    a(lane, program);
+  }
+};
+
+struct ProgramAnswer {
+  LaneId lane = 0;
+  Bytes program;
+  ConnectionId connection = 0;  // 0 unless the program is connected and authenticated.
+  Bytes address{};
+  std::uint8_t protocol = 0;
+  template <class Archive>
+  void fields(Archive& a) {
+    a(lane, program, connection, address, protocol);
   }
 };
 

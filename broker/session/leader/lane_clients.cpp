@@ -85,7 +85,7 @@ const Presence* LaneClients::find(BytesView client_id) const {
 const LaneGateways& LaneClients::gateways() const { return parts_.gateways; }
 
 const Presence* LaneClients::find_device(BytesView device) const {
-  const LaneGateways::Attachment* const attachment = parts_.gateways.serving(device);
+  const LaneGateways::Attachment* const attachment = parts_.gateways.connecting(device);
   return attachment != nullptr ? &attachment->presence : find(device);
 }
 

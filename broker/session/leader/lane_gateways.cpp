@@ -11,9 +11,14 @@ const LaneGateways::Attachment* LaneGateways::find(BytesView device) const {
   return found == all.end() ? nullptr : &found->second;
 }
 
-const LaneGateways::Attachment* LaneGateways::serving(BytesView device) const {
+const LaneGateways::Attachment* LaneGateways::connecting(BytesView device) const {
   const Attachment* const found = find(device);
   return found != nullptr && parts_.clients.find(device) == nullptr ? found : nullptr;
+}
+
+const LaneGateways::Attachment* LaneGateways::serving(BytesView device) const {
+  const Attachment* const found = connecting(device);
+  return found != nullptr && found->role == Role::gateway ? found : nullptr;
 }
 
 BytesView LaneGateways::name_of(BytesView device, ConnectionId connection) const {
@@ -22,34 +27,37 @@ BytesView LaneGateways::name_of(BytesView device, ConnectionId connection) const
                                                                       : BytesView{};
 }
 
-void LaneGateways::on(const hop::GatewayAttach& attach) {
-  const Attachment* const older = find(attach.device);
-  if (older != nullptr && older->presence.connection != attach.connection) {
-    if (older->presence.connected_at > attach.since) {
-      return context_.to_front(attach.connection,
-                               hop::GatewayDropped{attach.connection, attach.device, attach.since});
+void LaneGateways::attach(const hop::GatewayAttach& request, Role role) {
+  const Attachment* const older = find(request.device);
+  if (older != nullptr && older->presence.connection != request.connection) {
+    if (older->role == Role::gateway && older->presence.connected_at > request.since) {
+      return context_.to_front(
+          request.connection,
+          hop::GatewayDropped{request.connection, request.device, request.since});
     }
     context_.notify(&DeviceEvents::on_disconnected,
-                    hop::Detach{older->presence.connection, attach.device, false, taken_over, {}});
+                    hop::Detach{older->presence.connection, request.device, false, taken_over, {}});
     const Presence& former = older->presence;
     context_.to_front(former.connection,
-                      hop::GatewayDropped{former.connection, attach.device, former.connected_at});
+                      hop::GatewayDropped{former.connection, request.device, former.connected_at});
   }
-  attachments_.of(attach.device)[attach.device] = {{.client_id = attach.device,
-                                                    .connection = attach.connection,
-                                                    .protocol = attach.protocol,
-                                                    .connected_at = attach.since,
-                                                    .address = attach.address,
-                                                    .identity = attach.identity},
-                                                   attach.gateway};
-  announce(attach.device);
+  attachments_.of(request.device)[request.device] = {{.client_id = request.device,
+                                                      .connection = request.connection,
+                                                      .protocol = request.protocol,
+                                                      .connected_at = request.since,
+                                                      .address = request.address,
+                                                      .identity = request.identity},
+                                                     request.gateway,
+                                                     role};
+  announce(request.device);
 }
 
 void LaneGateways::announce(BytesView device) {
-  if (serving(device) == nullptr) return;
+  if (connecting(device) == nullptr) return;
   Presence& presence = attachments_.of(device).find(device)->second.presence;
   presence.epoch = parts_.clients.next_epoch(context_.led(cluster::lane_of(device)));
   context_.notify(&DeviceEvents::on_connected, presence);
+  if (serving(device) == nullptr) return;
   context_.notify(&DeviceEvents::on_resumed, device);
   parts_.copies.on({presence.connection, Bytes{device}, hop::CommandRequest::Scope::pending});
 }

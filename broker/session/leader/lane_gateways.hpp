@@ -18,15 +18,21 @@ struct LaneParts;
 
 class LaneGateways {
  public:
+  enum class Role : std::uint8_t {
+    gateway,   // The connection speaks the gateway protocol, and gets the device's commands.
+    presence,  // It only makes the device connected, and gives way to any gateway.
+  };
   struct Attachment {
     Presence presence;  // With the device's id and the gateway's connection.
     Bytes gateway;
+    Role role = Role::gateway;
   };
   using Attachments = std::map<Bytes, Attachment, std::less<>>;  // By device.
 
   LaneGateways(LaneContext& context, LaneParts& parts) : context_(context), parts_(parts) {}
 
-  void on(const hop::GatewayAttach& attach);
+  void on(const hop::GatewayAttach& request) { attach(request, Role::gateway); }
+  void attach(const hop::GatewayAttach& request, Role role);
   void on(const hop::GatewayDetach& detach);
   void lose(MemberNumber node);
   // Makes the device present and sends its commands, if its gateway serves it.
@@ -34,7 +40,9 @@ class LaneGateways {
   // Ends the attachment without an event, and informs its gateway.
   void drop(BytesView device);
 
-  // Returns null unless a gateway serves the device now.
+  // Returns null unless the device is connected through an attachment of any role.
+  const Attachment* connecting(BytesView device) const;
+  // Returns null unless a gateway gets the device's commands now.
   const Attachment* serving(BytesView device) const;
   // Returns the gateway's client id if this connection has attached the device, or an empty string.
   BytesView name_of(BytesView device, ConnectionId connection) const;

@@ -40,6 +40,10 @@ struct IsLedHere {
   bool operator()(const hop::RecipientReady& h) const { return leads_client(h.client_id); }
   bool operator()(const hop::RecipientQuery& h) const { return leads_client(h.client_id()); }
   bool operator()(const hop::RecipientAnswer& h) const { return leads_client(h.device); }
+  bool operator()(const hop::ProgramQuery& h) const {
+    return is_lane(h.lane) && leads_client(h.program);
+  }
+  bool operator()(const hop::ProgramAnswer& h) const { return leads(h.lane); }
   bool operator()(const hop::GatewayAttach& h) const { return leads_client(h.device); }
   bool operator()(const hop::GatewayDetach& h) const { return leads_client(h.device); }
   bool operator()(const hop::Subscribe& h) const {

@@ -18,7 +18,6 @@ PASSWORD = "secret"
 
 
 class Tasmota:
-    is_connected = True
     login = None
 
     def __init__(self, device, topic):
@@ -48,7 +47,6 @@ class Tasmota:
 
 
 class Zigbee2Mqtt:
-    is_connected = False
     client_id = login = "zigbee2mqtt"
     filter = "zigbee2mqtt/+/set"
 
@@ -75,7 +73,6 @@ class Zigbee2Mqtt:
 
 
 class Shelly:
-    is_connected = True
     login = None
 
     def __init__(self, device):
@@ -233,8 +230,9 @@ def test_plug_is_listed_once_with_presence_and_state(plug):
     plug.report("on")
     plug.publish(*product.other_answer())
     assert node.get(f"{plug.path}/state")["reported"] == product.state_when_on
+    wait_until(lambda: node.get(plug.path)["connected"], DEADLINE, "the presence")
     [listed] = node.get(f"/v1/devices?find={plug.digits}")["devices"]
-    assert (listed["id"], listed["connected"]) == (product.device, product.is_connected)
+    assert (listed["id"], listed["connected"]) == (product.device, True)
     assert listed["last_seen"]
     assert node.get(plug.path)["mapped_commands"] == ["on", "off"]
     assert not node.get("/v1/devices?find=bridge")["devices"]

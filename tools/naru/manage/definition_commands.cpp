@@ -298,16 +298,18 @@ void add_mapping_command(CLI::App& app, Invocation& invocation) {
   CLI::App& group = add_command_group(
       app, "mapping", "Map commands to the topics of devices such as Tasmota", "mapping list");
   const DefinitionCommands mappings = commands_under(group, invocation, "mappings", "mapping");
-  mappings.add_set("Create or replace a mapping on all nodes",
-                   "mapping set plugs --match 'plug*' --topic 'cmnd/${device}/${command.name}'",
-                   {{"match", "Pattern of device ids; may be repeated", true, true},
-                    {"command", "Command name; may be repeated (default: all)", false, true},
-                    {"topic", "Template of the topic", true},
-                    {"payload", "Template of the payload (default: the command's payload)"},
-                    {"result", "Topic filter of the result, such as 'stat/${device}/RESULT'"},
-                    {"succeeded_when", "Condition on the result for success"},
-                    {"failed_when", "Condition on the result for failure"},
-                    {"via", "User and client id of the program that serves the devices"}});
+  mappings.add_set(
+      "Create or replace a mapping on all nodes",
+      "mapping set plugs --match 'plug*' --topic 'cmnd/${device}/${command.name}'",
+      {{"match", "Pattern of device ids; may be repeated", true, true},
+       {"command", "Command name; may be repeated (default: all)", false, true},
+       {"topic", "Template of the topic", true},
+       {"payload", "Template of the payload (default: the command's payload)"},
+       {"result", "Topic filter of the result, such as 'stat/${device}/RESULT'"},
+       {"succeeded_when", "Condition on the result for success"},
+       {"failed_when", "Condition on the result for failure"},
+       {"via", "User and client id of the program that serves the devices"},
+       {"availability", "Topic filter of that program's online and offline messages"}});
   mappings.add("list", "List the mappings that were defined through the API", "mapping list",
                list_definitions);
   mappings.add("show", "Show a mapping that was defined through the API", "mapping show plugs",

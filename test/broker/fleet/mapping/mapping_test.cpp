@@ -67,6 +67,8 @@ TEST_CASE("A wrong mapping names its option", "[mapping]") {
   CHECK(wrong_option({"m", {"p*"}, {}, "a", "", "r${device}", "true"}) == "result");
   CHECK(wrong_option({"m", {"p*"}, {}, "a", "", "r/+", "true", "", "hub"}) == "result");
   CHECK(wrong_option({"m", {"p*"}, {}, "a", "", "r", "true", "POWER = 1"}) == "failed_when");
+  CHECK(wrong_option({"m", {"p*"}, {}, "a", "", "", "", "", "", "a/${device}"}) == "availability");
+  CHECK(wrong_option({"m", {"p*"}, {}, "a", "", "", "", "", "hub", "a/+"}) == "availability");
 }
 
 TEST_CASE("A result comes from the device, and meets a condition", "[mapping]") {

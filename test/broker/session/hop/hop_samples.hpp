@@ -68,6 +68,8 @@ inline std::vector<broker::Hop> sample_cluster_hops() {
       hop::RecipientAnswer{"plug", "c1", connection, "offline"},
       hop::MappedCommand{connection, carried},
       hop::RecipientReady{"plug"},
+      hop::ProgramQuery{7, "z"},
+      hop::ProgramAnswer{7, "z", connection, "10.0.0.1:5", 5},
   };
 }
 
