@@ -46,7 +46,16 @@ def mqtt():
 def websocket():
     request = raw_websocket.request("mqttv3.1, mqtt", Origin="http://a",
                                     Connection="keep-alive, Upgrade")
-    return [b"\0" + request, b"\x80" + request]
+    forwarded = "unknown, [2001:db8::1]:80, 10.0.0.2:5, fd00::1"
+    proxied = raw_websocket.request("mqtt", **{"X-Forwarded-For": forwarded})
+    return [b"\0" + request, b"\x80" + request, b"\0" + proxied, b"\0" + forwarded.encode(),
+            b"\0fd00::/8"]
+
+
+def proxy():
+    ssl = b"\x07\0\0\0\0" + b"\x21\0\x07TLSv1.3" + b"\x22\0\x04car1"
+    body = bytes(12) + b"\x20\0" + bytes([len(ssl)]) + ssl
+    return [b"\r\n\r\n\0\r\nQUIT\n\x21\x11\0" + bytes([len(body)]) + body]
 
 
 def exact_json():
@@ -263,6 +272,7 @@ SEEDS = {
     "mqtt": (mqtt, "check_will_properties"),
     "protobuf": (protobuf, "append_json_text"),
     "provisioning": (provisioning, "parse_certificate"),
+    "proxy": (proxy, "check_verified_name"),
     "published_command": (
         lambda: [b"$commands/car/send/unlock\nON",
                  b'$commands/car/send\n{"name":"unlock","id":"a","group":"doors","expires_s":9,'

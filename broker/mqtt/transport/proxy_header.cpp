@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "broker/mqtt/topics.hpp"
 #include "broker/text/parse_number.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/crc32c.hpp"
@@ -66,23 +67,65 @@ Bytes binary_address(int family, BytesView address, BytesView port) {
   return Bytes{text} + ':' + std::to_string(number);
 }
 
-// Type, length, value, to the end; a checksum among them has to be right.
-bool are_extensions(BytesView whole, std::size_t from) {
-  constexpr std::uint8_t checksum = 0x03;
-  while (from < whole.size()) {
-    if (whole.size() - from < 3) return false;
-    const auto byte = [&](std::size_t at) { return static_cast<std::uint8_t>(whole[from + at]); };
-    const std::size_t length = std::size_t{byte(1)} << 8 | byte(2);
-    if (whole.size() - from - 3 < length) return false;
-    if (byte(0) == checksum) {
-      if (length != 4) return false;
-      std::uint32_t said = 0;
-      for (std::size_t i = 3; i < 7; ++i) said = said << 8 | byte(i);
-      Bytes zeroed{whole};
-      std::fill_n(zeroed.begin() + static_cast<std::ptrdiff_t>(from) + 3, 4, '\0');
-      if (crc32c(zeroed) != said) return false;
-    }
-    from += 3 + length;
+struct Tlv {
+  std::uint8_t type;
+  BytesView value;
+};
+
+// Removes the first type-length-value. Returns nothing if it is cut short.
+std::optional<Tlv> take_tlv(BytesView& bytes) {
+  if (bytes.size() < 3) return std::nullopt;
+  const auto byte = [&](std::size_t at) { return static_cast<std::uint8_t>(bytes[at]); };
+  const std::size_t length = std::size_t{byte(1)} << 8 | byte(2);
+  if (bytes.size() - 3 < length) return std::nullopt;
+  const Tlv tlv{byte(0), bytes.substr(3, length)};
+  bytes.remove_prefix(3 + length);
+  return tlv;
+}
+
+// `checksum` is a part of `whole`.
+bool is_checksum_of(BytesView whole, BytesView checksum) {
+  if (checksum.size() != 4) return false;
+  std::uint32_t said = 0;
+  for (const char each : checksum) said = said << 8 | static_cast<std::uint8_t>(each);
+  Bytes zeroed{whole};
+  std::fill_n(zeroed.begin() + (checksum.data() - whole.data()), 4, '\0');
+  return crc32c(zeroed) == said;
+}
+
+// Reads the value of PP2_TYPE_SSL (section 2.2.6): the client flags, the result of the verification
+// in four bytes, and further TLVs. Returns ProxyHeader::verified_name.
+std::optional<Bytes> read_verified_name(BytesView ssl) {
+  constexpr std::uint8_t client_ssl = 0x01, cert_of_connection = 0x02, cert_of_session = 0x04;
+  constexpr std::uint8_t subtype_common_name = 0x22;
+  constexpr BytesView verified{"\0\0\0\0", 4};
+  if (ssl.empty() || !ssl.substr(1).starts_with(verified)) return std::nullopt;
+  // HAProxy also sends the result 0 for a client without a certificate. A client that has resumed
+  // its TLS session has only the flag of the session.
+  const auto flags = static_cast<std::uint8_t>(ssl[0]);
+  if ((flags & client_ssl) == 0 || (flags & (cert_of_connection | cert_of_session)) == 0) {
+    return std::nullopt;
+  }
+  std::optional<BytesView> name;
+  for (ssl.remove_prefix(1 + verified.size()); !ssl.empty();) {
+    const auto tlv = take_tlv(ssl);
+    if (!tlv || (tlv->type == subtype_common_name && name)) return std::nullopt;
+    if (tlv->type == subtype_common_name) name = tlv->value;
+  }
+  return name && mqtt::valid_utf8(*name) ? Bytes{*name} : Bytes{};
+}
+
+// Returns false unless the TLVs fill the rest of the header, and each checksum is right. A faulty
+// or repeated PP2_TYPE_SSL only verifies nothing, because most listeners do not use it.
+bool read_extensions(BytesView whole, std::size_t from, ProxyHeader& out) {
+  constexpr std::uint8_t type_checksum = 0x03, type_ssl = 0x20;
+  bool has_ssl = false;
+  for (BytesView rest = whole.substr(from); !rest.empty();) {
+    const auto tlv = take_tlv(rest);
+    if (!tlv || (tlv->type == type_checksum && !is_checksum_of(whole, tlv->value))) return false;
+    if (tlv->type != type_ssl) continue;
+    out.verified_name = has_ssl ? std::nullopt : read_verified_name(tlv->value);
+    has_ssl = true;
   }
   return true;
 }
@@ -106,9 +149,8 @@ ProxyVerdict decode_block(BytesView bytes, ProxyHeader& out) {
                                                         : 0;
   if ((addresses == 0 && family != unknown) || length < addresses) return malformed;
   // What an unknown family brings means nothing to us.
-  if (family != unknown && !are_extensions(bytes.substr(0, out.size), head_bytes_2 + addresses)) {
-    return malformed;
-  }
+  if (family == unknown) return complete;
+  if (!read_extensions(bytes.substr(0, out.size), head_bytes_2 + addresses, out)) return malformed;
   const BytesView body = bytes.substr(head_bytes_2);
   if (family == tcp4) out.address = binary_address(AF_INET, body, body.substr(8, 2));
   if (family == tcp6) out.address = binary_address(AF_INET6, body, body.substr(32, 2));

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 
 #include "storage/base/bytes.hpp"
 
@@ -18,6 +19,9 @@ namespace naru::transport {
 struct ProxyHeader {
   std::size_t size = 0;  // What comes behind it belongs to the connection.
   Bytes address;         // "10.0.0.1:5000", "[...]" is not written around IPv6. Empty: unknown.
+  // Set if the proxy reports that it has verified a client certificate. It is empty if the proxy
+  // sends no common name, or one that is not a valid MQTT string.
+  std::optional<Bytes> verified_name;
 };
 
 enum class ProxyVerdict : unsigned char { complete, incomplete, malformed };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <utility>
 
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/take_until.hpp"
@@ -65,7 +66,7 @@ bool lists(BytesView words, BytesView word) {
 
 // The headers that count; a list may be spread over several lines, the others stand once.
 struct Headers {
-  Bytes upgrade, connection, protocols;
+  Bytes upgrade, connection, protocols, forwarded_for;
   std::optional<BytesView> host, version, key, origin;
 };
 
@@ -89,6 +90,7 @@ bool take_header(BytesView line, Headers& headers) {
   Bytes* const list = is("Upgrade")                  ? &headers.upgrade
                       : is("Connection")             ? &headers.connection
                       : is("Sec-WebSocket-Protocol") ? &headers.protocols
+                      : is("X-Forwarded-For")        ? &headers.forwarded_for
                                                      : nullptr;
   if (list != nullptr) list->append(value).append(",");
   return true;
@@ -149,6 +151,7 @@ UpgradeVerdict decode_upgrade(BytesView bytes, const std::vector<Bytes>& origins
     if (!take_header(take_until(head, "\r\n"), headers)) return malformed;
   }
   if (headers.upgrade.empty()) out.plain_get = path;
+  out.forwarded_for = std::move(headers.forwarded_for);
   return judge(headers, origins, out);
 }
 

@@ -23,6 +23,7 @@ struct UpgradeRequest {
   BytesView key;          // For Sec-WebSocket-Accept. Points into the request.
   BytesView subprotocol;  // The one we choose, mqtt or mqttv3.1.
   BytesView plain_get{};  // With no_upgrade: the target, if there is no Upgrade header at all.
+  Bytes forwarded_for{};  // The values of all X-Forwarded-For lines, joined by commas.
 };
 
 enum class UpgradeVerdict : unsigned char {

@@ -27,6 +27,15 @@ Bytes block(std::string_view head, const Bytes& body) {
 
 const Bytes v4 = test::from_hex("0a 00 00 07 c0 a8 00 01 30 39 07 5b");
 
+Bytes tlv(char type, const Bytes& value) {
+  return Bytes{type, '\0', static_cast<char>(value.size())} + value;
+}
+
+// `head` is the client flags and the result of the verification.
+Bytes ssl(std::string_view head, const Bytes& rest) {
+  return tlv(0x20, test::from_hex(head) + tlv(0x21, "TLSv1.3") + rest);
+}
+
 }  // namespace
 
 TEST_CASE("A PROXY header says who speaks, and where it ends", "[proxy]") {
@@ -92,6 +101,39 @@ TEST_CASE("What is no PROXY header is malformed, as early as that shows", "[prox
   CAPTURE(test::to_hex(row.header));
   ProxyHeader header;
   CHECK(decode_proxy_header(row.header, row.version, header) == malformed);
+}
+
+TEST_CASE("A PROXY header has a name only if its certificate is verified", "[proxy]") {
+  struct Row {
+    Bytes extensions;
+    std::optional<Bytes> name;
+  };
+  const Bytes car = tlv(0x22, "car1");
+  const auto row = GENERATE_COPY(values<Row>({
+      {ssl("07 00 00 00 00", car), "car1"},
+      {ssl("05 00 00 00 00", car), "car1"},  // A resumed session.
+      {tlv(0x04, "x") + ssl("03 00 00 00 00", car + tlv(0x23, "cipher")), "car1"},
+      {ssl("07 00 00 00 00", ""), ""},
+      {ssl("07 00 00 00 00", tlv(0x22, Bytes{"car1\0x", 6})), ""},
+      {ssl("07 00 00 00 00", tlv(0x22, "\xff")), ""},
+      {"", {}},
+      {car, {}},
+      {ssl("01 00 00 00 00", car), {}},  // No certificate.
+      {ssl("06 00 00 00 00", car), {}},  // No TLS.
+      {ssl("07 00 00 00 15", car), {}},
+      {ssl("07 15 00 00 00", car), {}},
+      {ssl("07 00 00 00 00", car + car), {}},
+      {ssl("07 00 00 00 00", car + "x"), {}},
+      {ssl("07 00 00 00 00", car) + ssl("07 00 00 00 00", car), {}},
+      {tlv(0x20, ""), {}},
+      {tlv(0x20, test::from_hex("07 00 00 00")), {}},
+  }));
+  CAPTURE(test::to_hex(row.extensions));
+  ProxyHeader header;
+  REQUIRE(decode_proxy_header(block("21 11", v4 + row.extensions), 2, header) == complete);
+  CHECK(header.verified_name == row.name);
+  REQUIRE(decode_proxy_header(block("20 11", v4 + row.extensions), 2, header) == complete);
+  CHECK_FALSE(header.verified_name);
 }
 
 TEST_CASE("A right checksum passes", "[proxy]") {
