@@ -274,6 +274,15 @@ std::vector<ConfigFault> complete(Config& config) {
     faults.push_back(
         {"psk_hint", "psk_hint needs a psk_file", *find_place(one.places, "psk_hint")});
   }
+  // A PROXY header has no fingerprint, so the registry could not revoke a certificate, or tell a
+  // claim from a device. The broker cannot see which CAs the proxy accepts.
+  for (const ListenerConfig& one : config.listeners) {
+    if (!one.needs_proxy_certificate() || config.device_ca.empty()) continue;
+    add("device_ca", "device_ca cannot check or revoke a certificate that the proxy of listener " +
+                         name_of(one) +
+                         " verifies: let the proxy pass TLS through, and set certfile, keyfile "
+                         "and cafile in that listener");
+  }
   add_all(faults_of_access(config));
   add_all(faults_between(config.bridges));
   for (std::string& fault : faults_of_sink_secrets(config))

@@ -114,7 +114,8 @@ std::vector<const char*> impersonation_risks(const Config& config, const Listene
         "acl_file"};
   }
   if (!proves_names(config, one) && one.clientid_from != ClientIdFrom::cn) {
-    if (!allows_anonymous(config, one) || is_local_only(one)) return {};
+    const bool has_remote_clients = !is_local_only(one) || !one.trusted_proxies.empty();
+    if (!allows_anonymous(config, one) || !has_remote_clients) return {};
     return {
         "does not authenticate names, so any client can act as any device; set password_file "
         "with one user per client, 'clientid_from username' and acl_file, or listen on 127.0.0.1"};

@@ -31,6 +31,7 @@ struct RareListenerOptions {
   std::string accepted_versions;  // As refused_versions() reads them.
   std::string own_id_prefix;      // Overrides auto_id_prefix.
   bool ignores_certificate_dates = false;
+  std::vector<std::string> trusted_proxies;  // As TrustedProxies::add() reads them.
 
   bool operator==(const RareListenerOptions&) const = default;
 };
@@ -63,6 +64,10 @@ struct ListenerConfig : AccessConfig, RareListenerOptions {
 
   bool has_tls() const { return !certfile.empty() || !psk_hint.empty(); }
   bool is_api() const { return protocol == ListenerProtocol::http_api; }
+  // Returns true if a proxy terminates TLS, and must report a verified client certificate.
+  bool needs_proxy_certificate() const {
+    return require_certificate && proxy_version == 2 && !has_tls();
+  }
   bool operator==(const ListenerConfig&) const = default;
 };
 

@@ -1,9 +1,12 @@
 // The table of a listener's options, and what only several of them show to be wrong.
 
+#include <algorithm>
+
 #include "broker/config/access_options.hpp"
 #include "broker/config/api_config.hpp"
 #include "broker/config/config.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/mqtt/transport/trusted_proxies.hpp"
 #include "broker/text/parse_number.hpp"
 #include "storage/base/limits.hpp"
 
@@ -44,7 +47,7 @@ std::vector<ConfigFault> faults_of_tls(const ListenerConfig& one) {
       {"cafile", !one.cafile.empty()},
       {"capath", !one.capath.empty()},
       {"crlfile", !one.crlfile.empty()},
-      {"require_certificate", one.require_certificate},
+      {"require_certificate", one.require_certificate && !one.needs_proxy_certificate()},
   };
   for (const auto& [key, set] : only_with_tls) {
     if (set && !tls) add(key, "needs certfile and keyfile in the same listener");
@@ -61,6 +64,30 @@ std::vector<ConfigFault> faults_of_tls(const ListenerConfig& one) {
     add(key, key == "clientid_from" ? "cn needs require_certificate true"
                                     : "needs require_certificate true");
   }
+  return faults;
+}
+
+std::vector<ConfigFault> faults_of_proxies(const ListenerConfig& one) {
+  std::vector<ConfigFault> faults;
+  const auto add = [&](bool applies, const std::string& key, const char* text) {
+    if (applies) faults.push_back({key, key + " " + text});
+  };
+  const std::vector<std::string>& proxies = one.trusted_proxies;
+  const bool has_unix = std::ranges::count(proxies, "unix") != 0;
+  add(!proxies.empty() && one.protocol == ListenerProtocol::mqtt && one.proxy_version == 0,
+      "trusted_proxy",
+      "needs enable_proxy_protocol, 'protocol websockets' or 'protocol http_api' in the same "
+      "listener");
+  add(has_unix && !one.is_unix, "trusted_proxy",
+      "unix applies only to 'listener 0 PATH': write the proxy's IP address");
+  add(!proxies.empty() && !has_unix && one.is_unix, "trusted_proxy",
+      "matches no peer of a Unix socket: add 'trusted_proxy unix'");
+  add(one.needs_proxy_certificate() && proxies.empty(), "require_certificate",
+      "needs certfile and keyfile in the same listener, or trusted_proxy with the address of the "
+      "proxy that verifies the certificates");
+  add(one.needs_proxy_certificate() && one.use_subject_as_username, "use_subject_as_username",
+      "needs certfile and keyfile, because a PROXY header has only the common name: set "
+      "use_identity_as_username instead");
   return faults;
 }
 
@@ -83,14 +110,15 @@ const std::vector<OptionRow<ListenerConfig>>& listener_options() {
     option<&ListenerConfig::keyfile>({.key = "keyfile", .reloadable = true, .help = "PEM private key for certfile, without a passphrase."}),
     option<&ListenerConfig::cafile>({.key = "cafile", .reloadable = true, .help = "PEM file of the CAs that sign client certificates."}),
     option<&ListenerConfig::capath>({.key = "capath", .reloadable = true, .help = "Directory of CA certificates, prepared with 'openssl rehash'."}),
-    option<&ListenerConfig::require_certificate>({.key = "require_certificate", .type = boolean, .default_text = "false", .help = "Accept only clients with a valid certificate."}),
+    option<&ListenerConfig::require_certificate>({.key = "require_certificate", .type = boolean, .default_text = "false", .help = "Accept only clients with a valid certificate. With enable_proxy_protocol 2 and without certfile, a trusted_proxy must have verified it."}),
     option<&ListenerConfig::use_identity_as_username>({.key = "use_identity_as_username", .type = boolean, .default_text = "false", .help = "Use the certificate's common name as the user name, without a password. Needs require_certificate true. With psk_hint, uses the PSK identity."}),
     option<&ListenerConfig::use_subject_as_username>({.key = "use_subject_as_username", .type = boolean, .default_text = "false", .help = "Like use_identity_as_username, but with the whole subject, such as CN=car1,O=Fleet."}),
     option<&ListenerConfig::crlfile>({.key = "crlfile", .reloadable = true, .help = "PEM file of certificate revocation lists, one for each CA. A reload disconnects clients whose certificate has been revoked."}),
     option<&ListenerConfig::tls_version>({.key = "tls_version", .type = word, .words = "tlsv1.2 tlsv1.3 tlsv1.1 tlsv1", .reloadable = true, .help = "Minimum TLS version. Defaults to tlsv1.2; tlsv1.1 and tlsv1 are treated as tlsv1.2."}),
     option<&ListenerConfig::ciphers>({.key = "ciphers", .reloadable = true, .help = "TLS 1.2 ciphers, in the format of 'openssl ciphers'."}),
     option<&ListenerConfig::ciphersuites>({.key = "ciphers_tls1.3", .reloadable = true, .help = "TLS 1.3 cipher suites, in the format of 'openssl ciphers -ciphersuites'."}),
-    option<&ListenerConfig::proxy_version>({.key = "enable_proxy_protocol", .type = integer, .default_text = "0", .max = 2, .help = "PROXY protocol version that every connection must start with, 1 or 2; 0 disables it. Any client that reaches this listener can forge its source address, so allow only the load balancer to reach it."}),
+    option<&ListenerConfig::proxy_version>({.key = "enable_proxy_protocol", .type = integer, .default_text = "0", .max = 2, .help = "PROXY protocol version that every connection must start with, 1 or 2; 0 disables it. Without trusted_proxy, any client that reaches this listener can forge its source address."}),
+    rare<&R::trusted_proxies>({.key = "trusted_proxy", .repeats = true, .help = "Address or range of a proxy, such as 10.0.0.0/24, or unix on a Unix socket. A websockets or http_api listener takes the client's address from the X-Forwarded-For of these peers only. With enable_proxy_protocol, other peers are rejected."}),
     option<&ListenerConfig::protocol>({.key = "protocol", .type = word, .default_text = "mqtt", .words = "mqtt websockets http_api", .help = "Protocol of this listener, with TLS if certfile and keyfile are set. websockets is MQTT over WebSocket. http_api serves the HTTP API to clients with a token."}),
     option<&ListenerConfig::websockets_origin>({.key = "websockets_origin", .repeats = true, .help = "Allowed WebSocket origin, such as https://fleet.example. If not set, all origins are allowed."}),
     rare<&R::http_dir>({.key = "http_dir", .help = "Directory whose files a websockets listener serves to plain HTTP requests, without authentication. Hidden files and files above 4M are not served."}),
@@ -187,6 +215,7 @@ std::vector<ConfigFault> faults_of(const ListenerConfig& one) {
   }
   for (const ConfigFault& fault : faults_of_api_listener(one)) faults.push_back(fault);
   for (const ConfigFault& fault : faults_of_tls(one)) faults.push_back(fault);
+  for (const ConfigFault& fault : faults_of_proxies(one)) faults.push_back(fault);
   for (const ConfigFault& fault : faults_of_access(one)) faults.push_back(fault);
   return faults;
 }
@@ -213,6 +242,7 @@ std::string fault_of_listener_text(std::string_view key, std::string_view text) 
   if (key == "mount_point" && (!mqtt::valid_topic(text) || text.starts_with("$share"))) {
     return "it must be the start of a topic, without '+' or '#'";
   }
+  if (key == "trusted_proxy") return std::string{transport::TrustedProxies{}.add(text)};
   if (key == "accept_protocol_versions" && !refused_versions(text)) {
     return "expected some of 3, 4 and 5, separated by commas";
   }

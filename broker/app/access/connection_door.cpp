@@ -46,7 +46,7 @@ ConnectionQuota::Refusal ConnectionDoor::admit(int fd, Listener& listener, Bytes
                                                Instant now) {
   if (!listener.admit()) return Denial::Kind::full;
   // A load balancer's own address says nothing.
-  const Bytes source = listener.proxy_version == 0 ? source_of(address) : Bytes{};
+  const Bytes source = listener.is_proxy(address) ? Bytes{} : source_of(address);
   const std::lock_guard lock{mutex_};
   const auto refusal = quota_.admit(fd, source, now);
   if (refusal) listener.connection_gone();

@@ -302,6 +302,8 @@ Result<std::vector<OpenListener>> open_listeners(const Config& config, std::uint
                             : listener.use_subject_as_username ? IdentityFrom::subject
                                                                : IdentityFrom::connect;
     shared->proxy_version = listener.proxy_version;
+    for (const std::string& each : listener.trusted_proxies) shared->trusted_proxies.add(each);
+    shared->needs_proxy_certificate = listener.needs_proxy_certificate();
     shared->websockets = listener.protocol == ListenerProtocol::websockets;
     shared->takes_https = serves_aws_devices(config, listener);
     shared->websocket_origins = listener.websockets_origin;

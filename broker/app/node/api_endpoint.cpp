@@ -33,7 +33,8 @@ PublicSocket public_socket(const OpenListener& open, Screen screen) {
   const std::int64_t limit = open.listener->max_connections;
   return {open.sockets.front(),
           limit <= 0 ? default_api_connections : static_cast<std::size_t>(limit),
-          [listener = open.listener] { return listener->tls(); }, std::move(screen)};
+          [listener = open.listener] { return listener->tls(); }, std::move(screen),
+          open.listener->trusted_proxies};
 }
 
 }  // namespace

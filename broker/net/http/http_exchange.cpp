@@ -113,6 +113,13 @@ awaitable<HttpExchange::Failure> HttpExchange::read_header(HttpRequest* request)
   co_return std::nullopt;
 }
 
+Bytes HttpExchange::forwarded_for() const {
+  Bytes values;
+  const auto [first, end] = parser_->get().equal_range("X-Forwarded-For");
+  for (auto line = first; line != end; ++line) values.append(Bytes{line->value()}).append(",");
+  return values;
+}
+
 HttpExchange::Failure HttpExchange::refuse_file() {
   parser_->body_limit(body_bytes_max);
   if (parser_->content_length().value_or(0) <= body_bytes_max) return std::nullopt;

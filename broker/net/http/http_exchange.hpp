@@ -28,6 +28,8 @@ class HttpExchange {
 
   // Fills in the method, the target and the headers.
   awaitable<Failure> read_header(HttpRequest* request);
+  // Returns the values of all X-Forwarded-For lines, joined by commas. Call after read_header().
+  Bytes forwarded_for() const;
   // Lowers the limit of the body from that of a file, 8 MiB, to 1 MiB.
   Failure refuse_file();
   awaitable<Failure> read_body(HttpRequest* request);

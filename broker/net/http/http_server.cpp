@@ -49,17 +49,29 @@ struct HttpConnection {
   bool is_reserved = false;       // Set if it has a descriptor of the DescriptorReserve.
 };
 
+HttpPeer peer_at(const asio::ip::tcp::endpoint& tcp) {
+  const Bytes host = tcp.address().to_string(), port = std::to_string(tcp.port());
+  if (tcp.address().is_v4()) return {host + ":" + port, host};
+  auto bytes = tcp.address().to_v6().to_bytes();
+  std::fill(bytes.begin() + 8, bytes.end(), 0);
+  return {"[" + host + "]:" + port, asio::ip::address_v6{bytes}.to_string()};
+}
+
 HttpPeer peer_of(const HttpChannel::Socket& socket) {
   boost::system::error_code error;
   const Protocol::endpoint remote = socket.remote_endpoint(error);
   if (error || remote.protocol().family() == AF_UNIX) return {"unix", "unix"};
   asio::ip::tcp::endpoint tcp;
   std::memcpy(tcp.data(), remote.data(), std::min(remote.size(), tcp.capacity()));
-  const Bytes host = tcp.address().to_string(), port = std::to_string(tcp.port());
-  if (tcp.address().is_v4()) return {host + ":" + port, host};
-  auto bytes = tcp.address().to_v6().to_bytes();
-  std::fill(bytes.begin() + 8, bytes.end(), 0);
-  return {"[" + host + "]:" + port, asio::ip::address_v6{bytes}.to_string()};
+  return peer_at(tcp);
+}
+
+// A proxy can send the requests of different clients over one connection.
+HttpPeer client_of(const HttpExchange& http, const HttpPeer& peer,
+                   const transport::TrustedProxies& proxies) {
+  if (proxies.empty()) return peer;
+  const auto client = proxies.find_client(peer.address, http.forwarded_for());
+  return client ? peer_at({asio::ip::make_address(client->address.text()), client->port}) : peer;
 }
 
 std::optional<HttpResponse> parse_target_of(HttpRequest& request) {
@@ -253,7 +265,6 @@ awaitable<bool> HttpServer::Acceptor::exchange(Ref self, ConnectionRef connectio
   HttpChannel& channel = *connection->channel;
   HttpExchange http{channel};
   HttpRequest request;
-  request.peer = connection->peer;
   request.caller = connection->user;
   request.abandoned = [self, connection] {
     return self->is_stopped_ || connection->channel->has_hung_up() || self->is_revoked(*connection);
@@ -261,6 +272,7 @@ awaitable<bool> HttpServer::Acceptor::exchange(Ref self, ConnectionRef connectio
   channel.set_deadline(is_public() ? public_header_timeout : idle_timeout);
   auto reading_header = http.read_header(&request);
   std::optional<HttpResponse> response = co_await std::move(reading_header);
+  request.peer = client_of(http, connection->peer, public_.trusted_proxies);
   request.arrival = channel.take_arrival();
   bool is_last = response.has_value();
   if (is_revoked(*connection)) co_return false;

@@ -13,6 +13,7 @@
 
 #include <boost/asio/io_context.hpp>
 
+#include "broker/mqtt/transport/trusted_proxies.hpp"
 #include "broker/net/http/http_message.hpp"
 #include "storage/base/result.hpp"
 
@@ -26,6 +27,7 @@ struct PublicSocket {
   std::size_t connections_max = 0;
   std::function<std::shared_ptr<const TlsContext>()> tls;  // The context in force, or null.
   Screen screen;
+  transport::TrustedProxies trusted_proxies{};
 };
 
 class HttpServer {

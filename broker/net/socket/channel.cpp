@@ -14,6 +14,10 @@ using transport::UpgradeVerdict;
 
 namespace {
 
+constexpr BytesView no_proxy_certificate =
+    "the PROXY header reports no verified client certificate; HAProxy needs 'verify required' and "
+    "'send-proxy-v2-ssl-cn'";
+
 // RFC 6455 section 1.3: proves that the request was read by somebody who knows WebSocket.
 Bytes accept_of(BytesView key) {
   const Bytes text = Bytes{key} + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
@@ -25,14 +29,18 @@ Bytes accept_of(BytesView key) {
 
 }  // namespace
 
-std::unique_ptr<Channel> Channel::of(const Listener& listener) {
-  return listener.has_layers() ? std::make_unique<Channel>(listener) : nullptr;
+std::unique_ptr<Channel> Channel::of(const Listener& listener, BytesView peer) {
+  return listener.has_layers() ? std::make_unique<Channel>(listener, peer) : nullptr;
 }
 
-Channel::Channel(const Listener& listener)
-    : may_be_https_(listener.takes_https), proxy_version_(listener.proxy_version) {
+Channel::Channel(const Listener& listener, BytesView peer)
+    : listener_(listener),
+      is_from_proxy_(listener.is_proxy(peer)),
+      may_be_https_(listener.takes_https),
+      proxy_version_(listener.proxy_version) {
+  if (is_from_proxy_ && proxy_version_ == 0) address_ = peer;
   if (auto tls = listener.tls()) tls_.emplace(std::move(tls), listener.devices.get());
-  if (listener.websockets) websocket_.emplace(Websocket{listener, {}, false, {}, {}});
+  if (listener.websockets) websocket_.emplace(Websocket{{}, false, {}, {}});
 }
 
 BytesView Channel::receive(BytesView wire, ChannelBuffers& buffers) {
@@ -64,6 +72,10 @@ BytesView Channel::take_requests(BytesView plain, ChannelBuffers& buffers) {
 
 // Returns what stands behind the header, once that is whole.
 BytesView Channel::skip_header(BytesView wire, ChannelBuffers& buffers) {
+  if (!is_from_proxy_) {
+    end("the peer may not send a PROXY header; if it is a proxy, add it to trusted_proxy");
+    return {};
+  }
   buffers.header = std::move(header_);
   buffers.header.append(wire);
   transport::ProxyHeader header;
@@ -72,10 +84,25 @@ BytesView Channel::skip_header(BytesView wire, ChannelBuffers& buffers) {
     case transport::ProxyVerdict::malformed: end("invalid PROXY protocol header"); return {};
     case transport::ProxyVerdict::complete: break;
   }
-  proxy_version_ = 0;
   address_ = std::move(header.address);
+  if (listener_.needs_proxy_certificate) {
+    if (!header.verified_name) {
+      header_ = buffers.header.substr(0, header.size);
+      // The health check of a proxy sends only the header, and is no failure.
+      if (buffers.header.size() > header.size) end(no_proxy_certificate);
+      return {};
+    }
+    proxied_name_ = std::move(*header.verified_name);
+  }
+  proxy_version_ = 0;
   opened_ = !tls_ && !websocket_;
   return BytesView{buffers.header}.substr(header.size);
+}
+
+// After a PROXY header, the sender of the request is the source that the header names.
+void Channel::take_forwarded_address(BytesView forwarded_for) {
+  const auto client = listener_.trusted_proxies.find_client(address_, forwarded_for);
+  if (client) address_ = client->address.text() + ':' + std::to_string(client->port);
 }
 
 void Channel::look_at_tls() {
@@ -101,13 +128,14 @@ BytesView Channel::upgrade(BytesView plain, ChannelBuffers& buffers) {
   const std::size_t searched = buffers.request.size();
   buffers.request.append(plain);
   transport::UpgradeRequest request;
-  const UpgradeVerdict verdict = transport::decode_upgrade(
-      buffers.request, websocket_->listener.websocket_origins, request, searched);
+  const UpgradeVerdict verdict =
+      transport::decode_upgrade(buffers.request, listener_.websocket_origins, request, searched);
   if (verdict == UpgradeVerdict::incomplete) {
     websocket_->request = std::move(buffers.request);
     return {};
   }
-  HttpDirectory* const files = websocket_->listener.http_dir.get();
+  take_forwarded_address(request.forwarded_for);
+  HttpDirectory* const files = listener_.http_dir.get();
   if (files != nullptr && !request.plain_get.empty()) {
     HttpDirectory::Response response = files->get(request.plain_get);
     websocket_->file_reservation = std::move(response.reservation);
@@ -168,7 +196,11 @@ void Channel::say_goodbye() {
 
 PeerNames Channel::names(IdentityFrom from) const {
   PeerNames names;
-  if (!tls_) return names;
+  if (!tls_) {
+    names.common_name = proxied_name_;
+    if (from == IdentityFrom::common_name) names.user = proxied_name_;
+    return names;
+  }
   if (!tls_->psk_identity().empty()) {
     if (from != IdentityFrom::connect) names.user = tls_->psk_identity();
     return names;

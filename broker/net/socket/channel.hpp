@@ -32,9 +32,9 @@ struct ChannelBuffers {
 
 class Channel {
  public:
-  // Null where the listener has no layers.
-  static std::unique_ptr<Channel> of(const Listener& listener);
-  explicit Channel(const Listener& listener);
+  // Null where the listener has no layers. `peer` is the address of the socket's other end.
+  static std::unique_ptr<Channel> of(const Listener& listener, BytesView peer);
+  Channel(const Listener& listener, BytesView peer);
 
   // What came from the socket. Returns MQTT's bytes, valid until the next call with the same
   // buffers.
@@ -56,7 +56,8 @@ class Channel {
     return tls_ && tls_->refused() ? &tls_->refused() : nullptr;
   }
   bool wants_input() const { return !over_ && unsent.size() <= unsent_most; }
-  // Where the PROXY header says the client is; empty: nowhere else than it seems.
+  // Returns the client's address according to its proxy, or an empty string. A trusted proxy that
+  // names no client in its WebSocket request counts as the client.
   const Bytes& address() const { return address_; }
   // Who the client proved to be, once it has opened.
   PeerNames names(IdentityFrom from) const;
@@ -68,7 +69,6 @@ class Channel {
   static constexpr std::size_t unsent_most = 64 * 1024;
 
   struct Websocket {
-    const Listener& listener;
     Bytes request;  // Until it is whole.
     bool upgraded = false;
     transport::WebsocketDecoder decoder;
@@ -77,6 +77,7 @@ class Channel {
   };
 
   BytesView skip_header(BytesView wire, ChannelBuffers& buffers);
+  void take_forwarded_address(BytesView forwarded_for);
   void look_at_tls();
   BytesView unframe(BytesView plain, ChannelBuffers& buffers);
   BytesView upgrade(BytesView plain, ChannelBuffers& buffers);
@@ -84,11 +85,14 @@ class Channel {
   void seal(BytesView plain);
   void end(BytesView why);
 
+  const Listener& listener_;
   bool opened_ = false, over_ = false;
+  bool is_from_proxy_;      // See Listener::is_proxy().
   bool may_be_https_;       // Set until the first byte shows the protocol.
   unsigned proxy_version_;  // Of a header that is still to come; 0: none.
   Bytes header_;            // What has come of it.
   Bytes address_;
+  Bytes proxied_name_;  // The common name from the PROXY header, with needs_proxy_certificate.
   std::optional<TlsStream> tls_;
   std::optional<Websocket> websocket_;
   std::unique_ptr<HttpsPublisher> https_;

@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/mqtt/transport/trusted_proxies.hpp"
 #include "broker/mqtt/types.hpp"
 
 namespace naru::broker {
@@ -36,6 +37,9 @@ struct Listener {
   std::uint16_t number = 0;  // Its place in the configuration.
   IdentityFrom identity_from = IdentityFrom::connect;
   unsigned proxy_version = 0;  // Of the PROXY header before everything else; 0: there is none.
+  transport::TrustedProxies trusted_proxies;
+  // Set if the PROXY header must report a verified client certificate. It needs trusted_proxies.
+  bool needs_proxy_certificate = false;
   bool websockets = false;
   bool takes_https = false;  // Set if HTTPS requests may come in place of MQTT. It needs TLS.
   std::vector<std::string> websocket_origins;  // Of pages that may connect; empty: any.
@@ -48,6 +52,12 @@ struct Listener {
 
   // Something stands between the socket and MQTT (broker/net/socket/channel.hpp).
   bool has_layers() const { return proxy_version != 0 || tls() || websockets; }
+  // Returns true if the peer with this address connects on behalf of clients. Without a list of
+  // trusted proxies, every peer of the PROXY protocol may state an address, but none a name.
+  bool is_proxy(BytesView peer) const {
+    if (trusted_proxies.empty()) return proxy_version != 0 && !needs_proxy_certificate;
+    return trusted_proxies.trusts(peer);
+  }
   std::shared_ptr<const TlsContext> tls() const {  // Null: no TLS.
     const std::lock_guard lock{tls_mutex_};
     return tls_;

@@ -96,8 +96,11 @@ void learn_certificate(Connection& c) {
     if (variable.source != Source::certificate || !c.peer.names) return;
     const auto row =
         std::ranges::find(certificate_fields, variable.name, &CertificateFieldRow::name);
-    if (!found.find(variable.name))
-      found.add(variable.name, c.peer.names->certificate.value(row->field));
+    if (found.find(variable.name)) return;
+    const PeerNames& names = *c.peer.names;
+    // A proxy that terminates TLS passes only the common name.
+    const bool is_passed = !names.certificate && row->field == CertificateField::common_name;
+    found.add(variable.name, is_passed ? names.common_name : names.certificate.value(row->field));
   });
   if (!found.empty() || (c.access.granted && c.access.granted->values)) {
     values_of(c).certificate = std::move(found);

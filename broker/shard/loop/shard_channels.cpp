@@ -59,7 +59,7 @@ void Shard::introduce(Socket& socket) {
     }
   }
   PeerNames names = socket.channel->names(socket.listener.identity_from);
-  if (names.certificate || !names.user.empty()) {
+  if (names.certificate || !names.user.empty() || !names.common_name.empty()) {
     peer.names = std::make_shared<const PeerNames>(std::move(names));
   }
   core_.front().introduce(socket.id, std::move(peer));

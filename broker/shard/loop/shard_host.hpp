@@ -55,7 +55,7 @@ class ShardHost {
   // Whether a limit keeps the connection out. address: as our logs write it.
   virtual ConnectionQuota::Refusal admit_connection(int fd, Listener& listener,
                                                     BytesView address) = 0;
-  // The same, for what a PROXY header says of one that was admitted.
+  // The same, for what a proxy says of one that was admitted.
   virtual ConnectionQuota::Refusal locate_connection(int fd, BytesView address) = 0;
   // REQUIRES: it was admitted; its descriptor is still open.
   virtual void connection_gone(int fd, Listener& listener) = 0;

@@ -133,7 +133,8 @@ void Shard::admit(int fd, Listener& listener) {
   }
   const int on = 1;  // Of no meaning to a Unix socket, and no harm.
   ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  adopt({fd, &listener, std::move(peer), Channel::of(listener), {}});
+  auto channel = Channel::of(listener, peer.address);
+  adopt({fd, &listener, std::move(peer), std::move(channel), {}});
 }
 
 void Shard::adopt(Handed handed) {
