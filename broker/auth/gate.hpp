@@ -18,6 +18,8 @@
 
 namespace naru::broker {
 
+class BanList;
+
 // Where a connection came in: the place of its listener in the configuration.
 using ListenerNumber = std::uint16_t;
 
@@ -102,6 +104,8 @@ class Gate {
   virtual ClientIdRule client_ids(ListenerNumber listener) const = 0;
   // Returns true if the user has a password on any listener.
   virtual bool has_user(BytesView /*name*/) const { return false; }
+  // Returns null if there are no bans.
+  virtual std::shared_ptr<const BanList> bans() const { return nullptr; }
   // Whether who was admitted with this proof would still be; without its password.
   virtual bool still_admits(ListenerNumber listener, BytesView user, std::uint64_t proof) const = 0;
   // The rights of who comes in there; none: everything is allowed.

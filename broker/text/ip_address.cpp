@@ -62,6 +62,10 @@ std::optional<IpRange> IpRange::parse(BytesView text) {
   return IpRange{*first, bits};
 }
 
+IpRange IpRange::around(const IpAddress& address, unsigned prefix_bits) {
+  return {keep_prefix(address, prefix_bits), prefix_bits};
+}
+
 bool IpRange::contains(const IpAddress& address) const {
   return address.is_v4() == first.is_v4() && keep_prefix(address, prefix_bits) == first;
 }

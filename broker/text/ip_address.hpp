@@ -35,6 +35,8 @@ struct IpRange {
   // Reads "10.0.0.0/8", "2001:db8::/32" or one address. Returns nothing if a bit after the prefix
   // is set, as in "10.0.0.1/8", because the writer may have meant either.
   static std::optional<IpRange> parse(BytesView text);
+  // Returns the range whose prefix is the first `prefix_bits` of `address.bytes`.
+  static IpRange around(const IpAddress& address, unsigned prefix_bits);
 
   // An IPv6 range, even ::/0, contains no IPv4 address.
   bool contains(const IpAddress& address) const;

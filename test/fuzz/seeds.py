@@ -251,6 +251,8 @@ SEEDS = {
                       "check_rewound_marks"),
     "source_position": (lambda: [b"naru1 10 8 1008 7 2000"], "check_source_position"),
     "aws_iot": (aws_iot, "shadow_updated_json"),
+    "ban": (lambda: [key + b'\n{"reason":"r","created_at":1,"expires_at":0,"only_user":""}'
+                     for key in (b"client/car", b"address/::ffff:10.0.0.0/104")], "describe_ban"),
     "chirpstack": (chirpstack, "downlink_id"),
     "clock_files": (lambda: [b"1 a -5 9000 0 1795330000000 0\n2 b 7 80 1795337000000 5 6\n",
                              b"1 500 1795330000000 9223372036854775807\n2 7 1795337000000 900\n"],
