@@ -86,6 +86,7 @@ constexpr auto counter_table = std::to_array<MetricRow<ShardCounters>>({
   {&C::dropped_node_unreachable, dropped_metric, counter, dropped, {"cause", "node_unreachable"}},
   {&C::wrong_identity,     "naru_wrong_identity_total",     counter, "Attempts to connect to a session that belongs to another identity."},
   {&C::denied_connects,    "naru_denied_connects_total",    counter, "CONNECT packets rejected because of the user name, password or client id."},
+  {&C::banned_connects,    "naru_banned_connects_total",    counter, "CONNECT packets rejected because of a ban."},
   {&C::failed_access_calls, "naru_failed_access_calls_total", counter, "Requests to auth_http_url or acl_http_url without a valid response; each is treated as a denial."},
   {&C::denied_publishes,   "naru_denied_publishes_total",   counter, "Publishes and wills rejected: not authorized, payload above message_size_limit, QoS above max_qos, retained while retain_available is false, or an invalid $delayed topic."},
   {&C::denied_subscribes,  "naru_denied_subscribes_total",  counter, "Topic filters in SUBSCRIBE packets that were not authorized."},

@@ -36,6 +36,7 @@ std::pair<int, BytesView> outcome_of_reason(mqtt::ReasonCode reason) {
   if (reason < unspecified_error) return {200, "OK"};
   switch (reason) {
     case not_authorized:
+    case banned:
     case bad_user_name_or_password: return {403, mqtt::name(reason)};
     case implementation_specific_error:
     case packet_too_large: return {413, "the payload is too large"};

@@ -37,7 +37,7 @@ struct ShardCounters : DropCounters, TrafficCounters, SessionCounters {
   std::uint64_t connects = 0, refused_connects = 0, disconnects = 0, takeovers = 0;
   std::uint64_t wrong_identity = 0;
   std::uint64_t denied_connects = 0, denied_publishes = 0, denied_subscribes = 0;
-  std::uint64_t denied_deliveries = 0;
+  std::uint64_t denied_deliveries = 0, banned_connects = 0;
   std::uint64_t no_match = 0, repeated = 0, misdirected = 0, failed_commits = 0, dead_letters = 0;
   std::uint64_t delayed_published = 0, refused_delayed = 0;
   std::uint64_t wills = 0, commands = 0, stream_records = 0, protocol_errors = 0;

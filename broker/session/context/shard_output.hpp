@@ -101,6 +101,7 @@ struct Denial {
     protocol,
     silent,
     reply,  // Its reply to a command cannot be read.
+    ban,
   };
   Kind kind = Kind::connect;
   Bytes client_id, user, address;

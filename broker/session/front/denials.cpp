@@ -38,6 +38,7 @@ constexpr auto kinds = std::to_array<KindRow>({
   {"protocol",   nullptr,                      ReasonCode::protocol_error},
   {"keep_alive", nullptr,                      ReasonCode::keep_alive_timeout,       "no packet received for 1.5 times the keep alive"},
   {"reply",      &C::unreadable_replies},
+  {"connect",    &C::banned_connects,          ReasonCode::banned},
 });
 // clang-format on
 

@@ -97,6 +97,7 @@ bool Handshake::on_connect(Connection& c, const mqtt::Frame& frame) {
     return true;
   }
   if (hand_over(c, connect.client_id)) return false;
+  if (ban_check().rejects_claimed(c, connect)) return true;
   if (connect.authentication_method) {
     if (scram_.begin(c, connect)) suspend(c, frame, Connection::State::proving);
     return true;
@@ -238,6 +239,7 @@ void Handshake::decide(Connection& c, mqtt::Connect& connect, const mqtt::Frame&
   }
   const ReasonCode reason = identify(c, connect, admission);
   if (reason != ReasonCode::success) return reject(c, reason);
+  if (ban_check().rejects_authenticated(c)) return;
   Bytes mounted;
   if (connect.will && c.peer.mount_point != nullptr &&
       !mount_topic(*c.peer.mount_point, connect.will->topic, mounted)) {

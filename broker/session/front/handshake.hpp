@@ -8,6 +8,7 @@
 #pragma once
 
 #include "broker/session/front/authorizer.hpp"
+#include "broker/session/front/ban_check.hpp"
 #include "broker/session/front/read_gate.hpp"
 #include "broker/session/front/scram_exchange.hpp"
 #include "broker/session/publish/publisher.hpp"
@@ -54,6 +55,7 @@ class Handshake {
   // Accepts the client if it needs_no_leader(), and rejects it otherwise. The lane's leader learns
   // of the client when it is reachable again.
   void attach_without_leader(Connection& c);
+  BanCheck ban_check() { return {context_, disconnector_, gate_}; }
 
  private:
   bool on_connect(Connection& c, const mqtt::Frame& frame);

@@ -35,6 +35,7 @@ class ScriptedGate final : public Gate {
   ClientIdRule client_ids(ListenerNumber) const override { return ids; }
   bool still_admits(ListenerNumber, BytesView, std::uint64_t) const override { return admits; }
   std::shared_ptr<const Acl> acl_of(ListenerNumber) const override { return acl; }
+  std::shared_ptr<const BanList> bans() const override { return ban_list; }
   bool asks_rights(ListenerNumber) const override { return asks; }
   bool admits_late(Late, const AclSubject&, BytesView) const override { return true; }
 
@@ -42,6 +43,7 @@ class ScriptedGate final : public Gate {
   ClientIdRule ids;
   bool admits = true, offers_scram = true, asks = false;
   std::shared_ptr<const Acl> acl;
+  std::shared_ptr<const BanList> ban_list;
 };
 
 // Type, reason and authentication data of a packet.
