@@ -40,7 +40,10 @@ void LaneClients::line_up(std::deque<ClientHop>& waiting, hop::Attach& attach) {
 }
 
 ReconnectTracker::Arrival LaneClients::arrival_of(const hop::Attach& attach) const {
-  return {attach.client_id, attach.identity, attach.address, context_.store_now, context_.wall};
+  const bool is_verified = (attach.protocol & storage::unverified_user) == 0;
+  return {attach.client_id, attach.identity,
+          attach.address,   context_.store_now,
+          context_.wall,    is_verified ? BytesView{attach.identity} : BytesView{}};
 }
 
 void LaneClients::take_over(const Presence& older, const hop::Attach& attach) {

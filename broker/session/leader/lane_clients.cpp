@@ -193,11 +193,11 @@ void LaneClients::attach_now(hop::Attach& attach) {
     answer.result = hop::AttachResult::no_space;
     return context_.to_front(attach.connection, answer);
   }
-  // The owner keeps the session when it connects through a listener without authentication.
-  if (is_owned) attach.protocol = protocol_level(attach.protocol);
   const bool takes_over = settings.planted != PlantedFault::keep_older_connection;
   if (older != nullptr && takes_over) take_over(*older, attach);
   parts_.reconnects.on_connect(arrival_of(attach));
+  // The owner keeps the session when it connects through a listener without authentication.
+  if (is_owned) attach.protocol = protocol_level(attach.protocol);
   if (has_session) {
     part(lane, *client->session);
   }

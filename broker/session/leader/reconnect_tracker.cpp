@@ -30,8 +30,11 @@ bool ReconnectTracker::Window::is_over(std::uint32_t now_s) const {
   return now_s > began_s + flap_window_s || now_s > last_s + flap_quiet_s;
 }
 
-void ReconnectTracker::Window::add(std::uint32_t now_s, bool is_takeover) {
+void ReconnectTracker::Window::add(const Arrival& arrival, bool is_takeover) {
+  const std::uint32_t now_s = flap_seconds(arrival.now);
   if (is_over(now_s)) *this = {tag, now_s, now_s, 0, 0};
+  const auto user = static_cast<std::uint32_t>(flap_hash(arrival.verified_user) >> 32);
+  has_several_users |= std::exchange(user_tag, user) != user && connects + takeovers != 0;
   last_s = now_s;
   std::uint16_t& counter = is_takeover ? takeovers : connects;
   if (counter < flap_connects) ++counter;
@@ -60,7 +63,7 @@ FlappingClient* ReconnectTracker::count(const Arrival& arrival, bool is_takeover
   Named* named = nullptr;
   if (const auto found = named_.find(arrival.client_id); found != named_.end()) {
     named = &found->second;
-    named->window.add(now_s, is_takeover);
+    named->window.add(arrival, is_takeover);
     ++(is_takeover ? named->client.takeovers : named->client.connects);
   } else {
     named = count_in_slot(arrival, is_takeover);
@@ -71,6 +74,7 @@ FlappingClient* ReconnectTracker::count(const Arrival& arrival, bool is_takeover
   client.last_at = arrival.wall;
   client.address = arrival.address;
   client.is_user_name = arrival.client_id == arrival.user;
+  if (client.only_user != arrival.verified_user) client.only_user.reset();
   client.is_taken_over = 2 * client.takeovers >= client.connects;
   return &client;
 }
@@ -86,13 +90,14 @@ ReconnectTracker::Named* ReconnectTracker::count_in_slot(const Arrival& arrival,
     if (slot.connects > 1 && !slot.is_over(now_s)) return nullptr;
     slot = {tag, now_s, now_s, 0, 0};
   }
-  slot.add(now_s, is_takeover);
+  slot.add(arrival, is_takeover);
   if (!slot.reaches_limit() || named_.size() == flapping_max) return nullptr;
   Named& named = named_[Bytes{arrival.client_id}];
   named.window = std::exchange(slot, {});
   named.client.client_id = arrival.client_id;
   named.client.connects = named.window.connects;
   named.client.takeovers = named.window.takeovers;
+  if (!named.window.has_several_users) named.client.only_user = arrival.verified_user;
   const WallMillis counted = WallMillis{now_s - named.window.began_s} * 1000;
   named.client.since = arrival.wall - std::min(arrival.wall, counted);
   return &named;

@@ -10,6 +10,7 @@
 
 #include <array>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "storage/base/bytes.hpp"
@@ -26,6 +27,9 @@ struct FlappingClient {
   Bytes evicted_address;       // Of the last connection that was taken over; empty if unknown.
   bool is_user_name = false;   // Set if the client id equals the user name.
   bool is_taken_over = false;  // Set if at least half of the connects took another one over.
+  // The authenticated user of all counted connections, or an empty string if none had one. Nothing
+  // if they differ in that.
+  std::optional<Bytes> only_user;
 };
 
 class ReconnectTracker {
@@ -34,6 +38,7 @@ class ReconnectTracker {
     BytesView client_id, user, address;
     StoreMillis now = 0;
     WallMillis wall = 0;
+    BytesView verified_user{};  // Empty unless the user is authenticated.
   };
 
   // Call it for each accepted connection.
@@ -53,9 +58,11 @@ class ReconnectTracker {
     std::uint32_t tag = 0;  // Of the id's hash.
     std::uint32_t began_s = 0, last_s = 0;
     std::uint16_t connects = 0, takeovers = 0;
+    std::uint32_t user_tag = 0;      // Of the hash of the last arrival's verified user.
+    bool has_several_users = false;  // Set if that has differed between the arrivals.
 
     bool is_over(std::uint32_t now_s) const;
-    void add(std::uint32_t now_s, bool is_takeover);
+    void add(const Arrival& arrival, bool is_takeover);
     bool reaches_limit() const;
   };
   struct Named {
