@@ -8,6 +8,7 @@
 #include "broker/api/access/token_routes.hpp"
 #include "broker/api/alerts/alert_routes.hpp"
 #include "broker/api/api.hpp"
+#include "broker/api/bans/ban_routes.hpp"
 #include "broker/api/ca/ca_routes.hpp"
 #include "broker/api/call/list_pieces.hpp"
 #include "broker/api/clients/client_routes.hpp"
@@ -151,6 +152,15 @@ constexpr auto rows = std::to_array<RouteRow>({
   {"DELETE", "v1/clients/{client_id}/session", end_session, Role::operate,
    {"deleteSession", "Delete the session of an offline client", "SessionDeleted"}, "",
    {.key = owner}},
+  {"GET", "v1/bans", list_bans, Role::viewer,
+   {"listBans", "List the bans that are in force", "Bans"}, "limit after",
+   {.key = record_set, .feature = needs<feature::bans>}},
+  {"PUT", "v1/bans/{ban_kind}/{value}", put_ban, Role::operate,
+   {"putBan", "Ban a client id, a user or a range of addresses", "Ban", "BanRequest", "200 201"},
+   "", {.key = record_set, .feature = needs<feature::bans>}},
+  {"DELETE", "v1/bans/{ban_kind}/{value}", delete_ban, Role::operate,
+   {"deleteBan", "End a ban", "BanDeleted"}, "",
+   {.key = record_set, .feature = needs<feature::bans>}},
   {"GET", "v1/subscriptions", list_subscriptions, Role::viewer,
    {"listSubscriptions", "List subscriptions", "Subscriptions"},
    "limit after client filter topic local guest",
@@ -495,6 +505,8 @@ constexpr auto rows = std::to_array<RouteRow>({
   {"POST", "v1/internal/records/refresh", refresh_records, Role::peer, {}},
   {"POST", "v1/internal/ca/enroll", enroll_device, Role::peer, {}, "", {.key = record_set}},
   {"POST", "v1/internal/sink-pauses/{sink}", store_sink_pause, Role::peer, {}, "",
+   {.key = record_set}},
+  {"PUT", "v1/internal/flapping-bans/{client_id}", store_flapping_ban, Role::peer, {}, "",
    {.key = record_set}},
   {"POST", "v1/internal/backup", answer_backup_peer, Role::peer, {}},
   {"POST", "v1/internal/erasures", answer_erasure_peer, Role::peer, {}},

@@ -32,6 +32,7 @@ struct LimitConfig {
   std::uint32_t client_publish_rate = 0;  // A second; 0: no limit, as with the next.
   std::uint32_t client_byte_rate = 0;
   OnClientRate on_client_rate = OnClientRate::wait;
+  Millis flapping_ban{0};          // 0: flapping clients are not banned.
   std::uint64_t memory_limit = 0;  // In bytes; 0: nine tenths of what there is.
   Millis command_retention{0};
   std::uint32_t api_request_rate = 0;  // A second, for each caller; 0 for no limit.

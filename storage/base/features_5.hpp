@@ -19,5 +19,7 @@ inline constexpr Feature published_commands{5, "sending a command by publishing"
 inline constexpr Feature mapped_commands{5, "a mapping"};
 // An option in the definition of a sink.
 inline constexpr Feature body_templates{5, "a sink with body_template"};
+// Records of bans, and the route by which a node stores that of a flapping client.
+inline constexpr Feature bans{5, "a ban"};
 
 }  // namespace naru::feature

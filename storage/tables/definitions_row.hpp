@@ -1,10 +1,10 @@
 // storage/tables/definitions_row.hpp
 //
-// Definitions are the users, ACL entries, streams, rules, sinks, alerts, trips, zones and mappings
-// that were made through the API. The record set has them. Each node also stores the last ones that
-// it has applied, in the family meta, so that it starts with them before it reaches the record
-// set's leader. With feature::definition_rows each has a row of its own, whose value is its JSON.
-// Without the feature they are all in one DefinitionsRow.
+// Definitions are the users, ACL entries, streams, rules, sinks, alerts, trips, zones, mappings
+// and bans that were made through the API. The record set has them. Each node also stores the last
+// ones that it has applied, in the family meta, so that it starts with them before it reaches the
+// record set's leader. With feature::definition_rows each has a row of its own, whose value is its
+// JSON. Without the feature they are all in one DefinitionsRow.
 //
 // No IO. Values. A stored format.
 #pragma once
@@ -27,7 +27,7 @@ inline constexpr BytesView stream_kind = "$stream", rule_kind = "$rule";
 inline constexpr BytesView sink_definition_kind = "$sink";
 inline constexpr BytesView alert_kind = "$alert", trip_kind = "$trip", zone_kind = "$zone";
 // From format 5 on.
-inline constexpr BytesView mapping_kind = "$mapping";
+inline constexpr BytesView mapping_kind = "$mapping", ban_kind = "$ban";
 
 // Whether the sink of that name is paused, as {"paused": BOOL, "at": TIME}. From format 3 on.
 inline constexpr BytesView sink_pause_kind = "$sink_pause";

@@ -9,6 +9,7 @@ namespace {
 // clang-format off
 constexpr auto parameter_rows = std::to_array<ParameterSchema>({
   {"{alert}", "str", "The name of an alert"},
+  {"{ban_kind}", "str", "`client`, `user` or `address`"},
   {"{client_id}", "str", "A client id"},
   {"{consumer}", "str", "The name of a consumer"},
   {"{device}", "str", "A device's client id"},
@@ -20,6 +21,7 @@ constexpr auto parameter_rows = std::to_array<ParameterSchema>({
   {"{sink}", "str", "The name of a sink"},
   {"{stream}", "str", "The name of a stream"},
   {"{trip}", "str", "The name of a kind of trip"},
+  {"{value}", "str", "A client id, a user name, or an IP address or range"},
   {"acknowledged", "bool", "Only those that are acknowledged, or only the others"},
   {"after", "str", "The `next` of the previous page"},
   {"alert", "str", "Only this alert"},

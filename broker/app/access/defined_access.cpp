@@ -28,6 +28,7 @@ AccessChanges::AccessChanges(const storage::Definitions& before,
     const auto [kind, name] = storage::split_definition_key(key);
     if (kind == storage::user_kind) add_user(name, json);
     if (kind == storage::acl_kind) add_entry(name, before.find(key), json);
+    if (kind == storage::ban_kind) add_ban(name, json);
   });
 }
 
@@ -71,6 +72,18 @@ void AccessChanges::add_entry(const Bytes& name, const Bytes* old_json, const By
     entry = std::move(outline);
   }
   problem += ". Set or delete the entry";
+}
+
+void AccessChanges::add_ban(const Bytes& key, const Bytes* json) {
+  auto target = BanTarget::parse_key(key);
+  if (!target) return;
+  std::optional<Ban> ban = json != nullptr ? decode_ban(key, *json) : std::nullopt;
+  if (ban) affected_.new_bans.put(*ban);
+  bans_.emplace_back(std::move(*target), std::move(ban));
+}
+
+void AccessChanges::apply_to(BanList& bans) const {
+  for (const auto& [target, ban] : bans_) ban ? bans.put(*ban) : bans.erase(target);
 }
 
 void AccessChanges::apply_to(PasswordFile& passwords) const {

@@ -142,6 +142,7 @@ Result<void> NodeGate::load(const Config& config) {
   }
   if (!faults.empty()) return Error{Errc::invalid, faults};
   signer_ = std::move(signer);
+  flapping_ban_ = config.flapping_ban;
   if (authority && !device_registry_)
     device_registry_ = std::make_shared<DeviceRegistry>(*authority);
   of_files_ = std::move(made);
@@ -153,7 +154,22 @@ AccessChanges::Affected NodeGate::use_definitions(const storage::Definitions& de
   const AccessChanges changes{std::exchange(definitions_, definitions), definitions};
   changes.update_problems(problems_);
   if (changes.has_users() || changes.has_entries()) install_with(*doors(), changes);
+  if (changes.has_bans()) install_bans(changes);
   return changes.affected();
+}
+
+void NodeGate::install_bans(const AccessChanges& changes) {
+  auto next = bans_ ? std::make_shared<BanList>(*bans_) : std::make_shared<BanList>();
+  changes.apply_to(*next);
+  const std::lock_guard lock{mutex_};
+  has_bans_ = !next->empty();
+  bans_ = std::move(next);
+}
+
+std::shared_ptr<const BanList> NodeGate::bans() const {
+  if (!has_bans_) return nullptr;
+  const std::lock_guard lock{mutex_};
+  return bans_;
 }
 
 storage::Definitions NodeGate::definition_problems() const {

@@ -41,11 +41,14 @@ class NodeGate final : public Gate {
   // The lines of password files that the last successful load() has skipped.
   const std::vector<Problem>& warnings() const { return warnings_; }
   // Adds their users to every password_file and their ACL entries to every acl_file, also after
-  // later loads. A user of the file has precedence. On the thread that loads.
+  // later loads. A user of the file has precedence. Also takes their bans. On the thread that
+  // loads.
   AccessChanges::Affected use_definitions(const storage::Definitions& definitions);
   // Returns a sentence, by KIND/NAME, for each of them that is not in force. The same thread.
   storage::Definitions definition_problems() const;
   bool has_user(BytesView name) const override;
+  std::shared_ptr<const BanList> bans() const override;
+  Millis flapping_ban() const { return flapping_ban_; }  // The option. Any thread.
   // Each returns an error if the definition is wrong, or would have no effect.
   Result<void> check_user(const std::string& name, BytesView json) const;
   Result<void> check_acl_entry(const std::string& name, BytesView json) const;
@@ -102,6 +105,7 @@ class NodeGate final : public Gate {
   Door door(ListenerNumber listener) const;
   Admission judge(const Door& to, const Applicant& applicant) const;
   void install_with(const Doors& base, const AccessChanges& changes);
+  void install_bans(const AccessChanges& changes);
   void install(std::shared_ptr<Doors> doors);  // REQUIRES: mutex_ is held.
 
   Bytes secret_;  // Makes up accounts of unknown users.
@@ -113,6 +117,10 @@ class NodeGate final : public Gate {
   mutable std::mutex mutex_;
   std::shared_ptr<const Doors> doors_ = std::make_shared<Doors>();
   std::map<std::string, std::shared_ptr<const TokenKeys>> key_sets_;  // By URL.
+  std::shared_ptr<const BanList> bans_;
+  // Set while there are bans, so that a CONNECT takes no lock to learn that there are none.
+  std::atomic<bool> has_bans_{false};
+  std::atomic<Millis> flapping_ban_{Millis{0}};
   mutable std::atomic<bool> has_seen_unknown_key_{false};
 };
 

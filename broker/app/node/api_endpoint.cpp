@@ -42,6 +42,7 @@ PublicSocket public_socket(const OpenListener& open, Screen screen) {
 Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenListener>& listeners,
                                 const NodeGate& gate, const Shards& shards, Control& control) {
   first_ = shards.front().get();
+  gate_ = &gate;
   DeviceRegistry* const registry = gate.device_registry().get();
   limited_tokens_ = std::make_unique<LimitedTokenFeed>(control);
   mirror_ = std::make_unique<RecordMirror>(control, identity_kind,
@@ -58,6 +59,7 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
     return limited_tokens_->publish(mirror_->version(), asked_at);
   });
   audit_ = std::make_unique<AuditLog>(control, defined_builtin_stream(config, audit_events));
+  bans_ = std::make_unique<BanKeeper>(control, *mirror_, *audit_);
   boost::asio::io_context& io = first_->context();
   campaigns_ = std::make_unique<CampaignRunner>(io, control);
   history_ = std::make_unique<MetricHistory>(control);
@@ -106,6 +108,12 @@ void ApiEndpoint::stop() {
   if (provisioner_) provisioner_->stop();
   if (published_) published_->stop();
   for (const auto& server : servers_) server->stop();
+}
+
+void ApiEndpoint::keep_bans(std::vector<FlappingClient> flapping) {
+  boost::asio::co_spawn(first_->context(),
+                        bans_->run({std::move(flapping), gate_->flapping_ban(), gate_->bans()}),
+                        boost::asio::detached);
 }
 
 void ApiEndpoint::answer(HttpRequest request, std::function<void(HttpResponse)> done) {

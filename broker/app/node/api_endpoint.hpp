@@ -13,6 +13,7 @@
 
 #include "broker/api/access/audit_log.hpp"
 #include "broker/api/access/limited_token_feed.hpp"
+#include "broker/api/bans/ban_keeper.hpp"
 #include "broker/api/ca/provisioner.hpp"
 #include "broker/api/call/call.hpp"
 #include "broker/api/commands/campaign_runner.hpp"
@@ -42,6 +43,8 @@ class ApiEndpoint {
 
   bool is_open() const { return is_open_; }    // Any thread.
   RecordMirror& mirror() { return *mirror_; }  // REQUIRES: is_open().
+  // Starts a round of the BanKeeper. Called on shard 0. REQUIRES: is_open().
+  void keep_bans(std::vector<FlappingClient> flapping);
   // Answers a request that came through no socket. Any thread; `done` runs on shard 0.
   // REQUIRES: is_open().
   void answer(HttpRequest request, std::function<void(HttpResponse)> done);
@@ -53,9 +56,11 @@ class ApiEndpoint {
  private:
   const LocalConnect connect_;
   Shard* first_ = nullptr;
+  const NodeGate* gate_ = nullptr;
   std::unique_ptr<LimitedTokenFeed> limited_tokens_;
   std::unique_ptr<RecordMirror> mirror_;
   std::unique_ptr<AuditLog> audit_;
+  std::unique_ptr<BanKeeper> bans_;
   std::unique_ptr<CampaignRunner> campaigns_;
   std::unique_ptr<MetricHistory> history_;
   std::unique_ptr<PublishedCommands> published_;

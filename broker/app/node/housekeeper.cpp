@@ -9,6 +9,7 @@
 #include "broker/api/clients/flapping_clients.hpp"
 #include "broker/api/streams/stream_bytes.hpp"
 #include "broker/api/streams/stream_routes.hpp"
+#include "broker/app/node/api_endpoint.hpp"
 #include "broker/app/node/damage_repair.hpp"
 #include "broker/app/node/early_trim.hpp"
 #include "broker/app/node/reloader.hpp"
@@ -64,10 +65,11 @@ awaitable<void> watch_rules(Control* control, RuleWatch* watch, Instant now) {
   watch->update(rules, now);
 }
 
-awaitable<void> watch_flapping(Control* control, FlappingWatch* watch) {
+awaitable<void> watch_flapping(Control* control, FlappingWatch* watch, ApiEndpoint* api) {
   auto asking = ask_flapping(control);
-  const std::vector<FlappingClient> clients = co_await std::move(asking);
+  std::vector<FlappingClient> clients = co_await std::move(asking);
   watch->update(clients);
+  api->keep_bans(std::move(clients));
 }
 
 }  // namespace
@@ -183,7 +185,8 @@ void Housekeeper::do_round(std::uint64_t round) {
                           boost::asio::detached);
   }
   if (round % flapping_watch_rounds == 0) {
-    boost::asio::co_spawn(shards_[0]->context(), watch_flapping(&control_, &status_.flapping_watch),
+    boost::asio::co_spawn(shards_[0]->context(),
+                          watch_flapping(&control_, &status_.flapping_watch, &api_),
                           boost::asio::detached);
   }
   if (membership_.settings && round % settings_check_rounds == 1) {

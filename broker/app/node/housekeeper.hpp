@@ -25,12 +25,14 @@
 
 namespace naru::broker {
 
+class ApiEndpoint;
+
 class Housekeeper {
  public:
   Housekeeper(const Config& config, NodeClock& clock, NodeStore& store, const Shards& shards,
               RuleBook& rules, ResourceWatch& resources, Control& control,
               const ClusterMembership& membership, KeySetFetcher& key_sets, NodeStatus& status,
-              Reloader& reloader, const StoreThreads& threads)
+              Reloader& reloader, const StoreThreads& threads, ApiEndpoint& api)
       : config_(config),
         clock_(clock),
         store_(store),
@@ -43,6 +45,7 @@ class Housekeeper {
         status_(status),
         reloader_(reloader),
         threads_(threads),
+        api_(api),
         journal_(clock.system(), store, shards) {}
 
   void start();
@@ -72,6 +75,7 @@ class Housekeeper {
   NodeStatus& status_;
   Reloader& reloader_;
   const StoreThreads& threads_;
+  ApiEndpoint& api_;
   JournalKeeper journal_;
   RateLimit flush_lines_{Seconds{600}};
   struct {

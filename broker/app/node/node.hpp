@@ -88,7 +88,8 @@ class Node {
   Housekeeper housekeeper_{config_,  clock_,      store_,
                            shards_,  rules_,      resources_,
                            control_, membership_, access_.key_sets(),
-                           status_,  reloader_,   threads_};
+                           status_,  reloader_,   threads_,
+                           api_};
   Pulse pulse_;
   bool is_stopped_ = false;
 };

@@ -98,6 +98,11 @@ void Reloader::use_alerts(bool is_confirmed) {
 }
 
 void Reloader::review_connections(AccessChanges::Affected affected) const {
+  if (!affected.new_bans.empty()) {
+    post_to_all(targets_.shards, [bans = affected.new_bans](ShardCore& core) {
+      core.front().handshake().ban_check().disconnect_banned(bans);
+    });
+  }
   if (affected.users.empty() && !affected.is_everyone) return;
   post_to_all(targets_.shards, [whom = std::move(affected)](ShardCore& core) {
     core.front().reload(whom.is_everyone ? nullptr : &whom.users);

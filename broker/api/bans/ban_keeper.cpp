@@ -1,0 +1,108 @@
+// broker/api/bans/ban_keeper.cpp
+#include "broker/api/bans/ban_keeper.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/bans/ban_routes.hpp"
+#include "broker/api/call/lane_calls.hpp"
+#include "broker/api/records/record_calls.hpp"
+#include "broker/api/records/record_mirror.hpp"
+#include "broker/session/leader/lane_parts.hpp"
+#include "broker/shard/shard_core.hpp"
+#include "storage/base/features_5.hpp"
+#include "storage/base/log.hpp"
+
+namespace naru::broker {
+namespace {
+
+// Each new ban makes every node scan its connections.
+constexpr std::size_t flapping_bans_per_round = 20;
+constexpr std::size_t expired_bans_per_round = 200;
+constexpr std::uint64_t flapping_ban_wait_s = 10;
+
+Ban ban_of_flapping(const FlappingClient& client, WallMillis now, Millis duration) {
+  return {{BanTarget::Kind::client, client.client_id},
+          "flapping: " + std::to_string(client.connects) + " connects, last from " + client.address,
+          now,
+          now + static_cast<WallMillis>(duration.count()),
+          client.only_user};
+}
+
+}  // namespace
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine keeps its arguments.
+awaitable<void> BanKeeper::run(Round round) {
+  if (!round_.expired()) co_return;
+  const std::shared_ptr<void> running = std::make_shared<bool>();
+  round_ = running;
+  std::size_t count = 0;
+  for (const FlappingClient& client : round.flapping) {
+    if (round.flapping_ban == Millis{0} || count == flapping_bans_per_round) break;
+    if (!client.only_user) continue;  // It is unknown which of its users is to blame.
+    ++count;
+    auto banning = ban_flapping(&client, round.flapping_ban);
+    const bool is_banned = co_await std::move(banning);
+    if (!is_banned) break;
+  }
+  if (!round.bans || control_.home_elsewhere(RecordSet::key) != 0) co_return;
+  auto deleting = delete_expired(round.bans.get());
+  co_await std::move(deleting);
+}
+
+awaitable<bool> BanKeeper::ban_flapping(const FlappingClient* client, Millis duration) {
+  const Bytes& client_id = client->client_id;
+  if (const auto usable = require_feature(control_.format().version, feature::bans); !usable) {
+    log_failure(client_id, usable.error().text);
+    co_return false;
+  }
+  const Ban ban = ban_of_flapping(*client, control_.wall(), duration);
+  Call call{&control_,
+            make_request("PUT", write_path({"v1", "internal", "flapping-bans", client_id}),
+                         encode_ban(ban), flapping_ban_wait_s),
+            &mirror_};
+  HttpRequest shown = call.request;  // The audit record is like that of an operator's ban.
+  shown.caller = "flapping_ban";
+  shown.target = write_path({"v1", "bans", "client", client_id});
+  Answer storing = call_lane(std::move(call), Bytes{RecordSet::key}, store_flapping_ban);
+  const HttpResponse response = co_await std::move(storing);
+  if (response.status != 201 && response.status != 409) {
+    log_failure(client_id, parse_json(response.body).value_or(Json::object()).value("error", ""));
+    co_return false;
+  }
+  // The same connects must not cause another ban once this one has ended.
+  std::function<void(ShardCore&)> forget = [client_id](ShardCore& core) {
+    core.lanes().parts().reconnects.forget(client_id);
+  };
+  auto forgetting = control_.run(control_.shard_of(client_id), std::move(forget));
+  co_await std::move(forgetting);
+  if (response.status == 409) co_return true;
+  log(Severity::warning, "client_banned", {{"client", client_id}, {"rule", describe_ban(ban)}});
+  std::optional<Json> audited = audit_.begin(shown, "putBan", true);
+  if (!audited) co_return true;
+  auto auditing = audit_.finish(std::move(*audited), &response);
+  co_await std::move(auditing);
+  co_return true;
+}
+
+// This node's list may lack a renewal, so the record decides.
+awaitable<void> BanKeeper::delete_expired(const BanList* bans) {
+  const std::vector<BanTarget> targets = bans->expired(control_.wall(), expired_bans_per_round);
+  for (const BanTarget& target : targets) {
+    auto reading = read_record(&control_, Bytes{storage::ban_kind}, target.key());
+    const std::optional<RecordSet::Entry> entry = co_await std::move(reading);
+    if (!entry) co_return;
+    const std::optional<Ban> ban = decode_ban(entry->name, entry->value);
+    if (!ban || !ban->has_expired(control_.wall())) continue;
+    RecordSet::Change change{Bytes{storage::ban_kind}, entry->name, std::nullopt, entry->version};
+    auto changing = commit_record(&control_, std::move(change), [] { return false; });
+    const std::optional<RecordSet::Verdict> verdict = co_await std::move(changing);
+    if (!verdict) co_return;
+  }
+}
+
+void BanKeeper::log_failure(const Bytes& client_id, const Bytes& reason) {
+  if (failure_lines_.ask("", SystemClock{}.now()).pass)
+    log(Severity::warning, "client_not_banned", {{"client", client_id}, {"reason", reason}});
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,17 @@
+// broker/api/bans/ban_routes.hpp
+//
+// The routes of bans. They run on the node that leads the record set, and a change responds when
+// every reachable node has applied it.
+#pragma once
+
+#include "broker/api/call/call.hpp"
+
+namespace naru::broker {
+
+Answer list_bans(Call call);
+Answer put_ban(Call call);
+Answer delete_ban(Call call);
+// Takes the record of a flapping client's ban. Responds with 409 if the client id has a ban.
+Answer store_flapping_ban(Call call);
+
+}  // namespace naru::broker
