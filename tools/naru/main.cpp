@@ -96,7 +96,7 @@ void add_commands(CLI::App& app, Invocation& invocation) {
                             add_subscriptions_command, add_retained_command});
   add_task("Define data flows, alerts and access",
            {add_stream_command, add_rule_command, add_sinks_command, add_definition_commands,
-            add_token_command, add_ca_command, add_passwd_command});
+            add_token_command, add_bans_command, add_ca_command, add_passwd_command});
   add_task("Operate a broker",
            {add_status_command, add_health_command, add_metrics_command, add_config_command,
             add_store_command, add_import_command, add_context_command});

@@ -59,6 +59,7 @@ void add_common_verbs(CLI::App& app) {
                                    {"clients", "forget"},
                                    {"retained", "clear"},
                                    {"token", "revoke"},
+                                   {"bans", "remove"},
                                    {"ca", "remove"}}) {
     app.get_subcommand(noun)->get_subcommand(verb)->alias("delete");
   }

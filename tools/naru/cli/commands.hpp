@@ -24,6 +24,7 @@ void add_held_command(CLI::App& app, Invocation& invocation);
 void add_cluster_backup_commands(CLI::App& cluster, Invocation& invocation);
 void add_cluster_command(CLI::App& app, Invocation& invocation);
 void add_clients_command(CLI::App& app, Invocation& invocation);
+void add_bans_command(CLI::App& app, Invocation& invocation);
 void add_health_command(CLI::App& app, Invocation& invocation);
 void add_metrics_command(CLI::App& app, Invocation& invocation);
 void add_subscriptions_command(CLI::App& app, Invocation& invocation);
