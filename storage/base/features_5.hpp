@@ -15,6 +15,8 @@ inline constexpr Feature implies_behaviour_0_5{5, "behaviour 0.5 without a recor
 inline constexpr Feature disk_times{5, "reporting the speed of a disk to peers"};
 // A row of a command has its MQTT sender, and a forwarded request carries it.
 inline constexpr Feature published_commands{5, "sending a command by publishing"};
+// The parameter `rate` of a forwarded drain, and the calls of /v1/internal/balance.
+inline constexpr Feature paced_disconnects{5, "a drain with a rate, or balancing clients"};
 // Definitions of mappings, and the hops of hops_of_mappings.hpp.
 inline constexpr Feature mapped_commands{5, "a mapping"};
 // An option in the definition of a sink.

@@ -19,6 +19,7 @@ struct MovingFacts {
   std::size_t connections = 0;   // While it is drained: that are still to go.
   std::string failure;           // Of the last move; empty: it went well.
   bool draining = false;
+  std::uint32_t drain_rate = 0;  // Connections a second; 0: the drain is not paced.
 };
 
 class LaneControl {
@@ -29,6 +30,9 @@ class LaneControl {
   // The node takes no client any more, and gives its lanes and clients to the others; or again it
   // does, and keeps what it has.
   virtual void drain(bool begins) = 0;
+  // Limits the next or the running drain to this many disconnects a second, until drain(false).
+  // REQUIRES: the cluster is replicated, and the rate is not 0.
+  virtual void pace_drain(std::uint32_t /*rate*/) {}
   // Drains the node, which also gives up its replicas. It may be called repeatedly.
   virtual void retire() {
     if (!moving().draining) drain(true);

@@ -8,6 +8,7 @@
 
 #include "broker/api/call/all_nodes.hpp"
 #include "broker/api/call/control.hpp"
+#include "broker/api/call/disconnect_pace.hpp"
 #include "broker/api/call/replication_facts.hpp"
 #include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/api/metrics/scrape.hpp"
@@ -172,6 +173,7 @@ Answer own_drain(Call call) {
                                          " lanes would lose their majority without this node";
   }
   body["draining"] = moving.draining;
+  body["rate"] = moving.drain_rate == 0 ? Json{} : Json(moving.drain_rate);
   body["lanes"] = lanes;
   body["connections"] = moving.connections;
   body["spooled"] = spooled;  // Of its clients, for nodes that are away.
@@ -183,11 +185,20 @@ Answer own_drain(Call call) {
 // POST /v1/drain, and DELETE, which takes it back.
 Answer begin_own_drain(Call call) {
   LaneControl* const control = call.control->lanes();
+  const auto rate = number_parameter(call.request.query, "rate", {1, DisconnectPace::rate_max, 0});
+  if (!rate) co_return refuse(rate.error());
+  if (*rate != 0 && !control->replication()) {
+    co_return refuse(
+        409,
+        "a drain cannot keep a rate in an unreplicated cluster, where clients are "
+        "disconnected when their lane moves; omit the rate, or run naru cluster upgrade");
+  }
   const std::vector<MemberFacts> members = call.control->members();
   const bool has_heir = std::ranges::any_of(
       members, [](const MemberFacts& member) { return member.linked && member.state != "self"; });
   if (!has_heir)
     co_return refuse(409, "no other node is available to take over this node's lanes and clients");
+  if (*rate != 0) control->pace_drain(static_cast<std::uint32_t>(*rate));
   control->drain(true);
   co_return reply(Json{{"draining", true}}, 202);
 }

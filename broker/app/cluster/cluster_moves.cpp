@@ -295,7 +295,7 @@ void ClusterMoves::go_on_draining() {
 
 // And counts who is here.
 void ClusterMoves::send_clients_away(std::size_t most) {
-  carrier_.send_away(most,
+  carrier_.send_away(most, LaneCarrier::unpaced,
                      [this](std::size_t left) { then([this, left] { connections_ = left; }); });
 }
 

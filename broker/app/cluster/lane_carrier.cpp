@@ -6,6 +6,7 @@
 
 #include <boost/asio/post.hpp>
 
+#include "broker/session/front/client_moves.hpp"
 #include "broker/session/leader/lane_loading.hpp"
 #include "storage/base/log.hpp"
 
@@ -31,18 +32,23 @@ void LaneCarrier::ask(const std::function<bool(ShardCore&)>& question, Told told
   }
 }
 
-void LaneCarrier::send_away(std::size_t most, const std::function<void(std::size_t)>& told) {
-  struct Answers {
-    std::atomic<std::size_t> open, left{0};
+void LaneCarrier::send_away(std::size_t shard_max, std::size_t node_max,
+                            const std::function<void(std::size_t)>& told) {
+  struct Shared {
+    std::atomic<std::size_t> asked{0}, left{0};
   };
-  const auto answers = std::make_shared<Answers>();
-  answers->open = shards_.size();
-  for (const auto& shard : shards_) {
-    shard->post([answers, told, most, edge = shard.get()](ShardCore&) {
-      answers->left += edge->send_away(most);
-      if (--answers->open == 0) told(answers->left);
-    });
-  }
+  const auto shared = std::make_shared<Shared>();
+  // The Unix socket stays open, so a client that returns to it must not use up the rate.
+  const auto is_chosen = [shared, node_max](const Connection& c) {
+    return c.peer.address == "unix" || shared->asked++ < node_max;
+  };
+  ask(
+      [shared, shard_max, is_chosen](ShardCore& core) {
+        shared->left += count_undrained(core.front());
+        move_clients(core.front(), shard_max, is_chosen);
+        return true;
+      },
+      [shared, told](bool) { told(shared->left); });
 }
 
 // ---- going -------------------------------------------------------------------------------------

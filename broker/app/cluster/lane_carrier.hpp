@@ -11,6 +11,7 @@
 
 #include <deque>
 #include <functional>
+#include <limits>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -40,8 +41,11 @@ class LaneCarrier {
   // On every shard. told: whether all of them said yes.
   void ask(const std::function<bool(ShardCore&)>& question, Told told);
 
-  // Clients, a few on each shard. told: how many are left.
-  void send_away(std::size_t most, const std::function<void(std::size_t left)>& told);
+  // Disconnects up to `shard_max` clients on each shard, and up to `node_max` in all. `told` gets
+  // the number of connections that there were before.
+  void send_away(std::size_t shard_max, std::size_t node_max,
+                 const std::function<void(std::size_t left)>& told);
+  static constexpr std::size_t unpaced = std::numeric_limits<std::int32_t>::max();
 
   // ---- going ----
   // The copy begins with what is committed from here on; then read_on() has the rest.

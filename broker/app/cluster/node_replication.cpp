@@ -233,9 +233,14 @@ void NodeReplication::steer_clients(const ReplicationStatus& status) {
   std::optional<Instant>& since = clients_.minority_since;
   since = status.has_majority ? std::nullopt : std::optional{since.value_or(now())};
   const bool is_isolated = (since && now() - *since > minority_grace) || status.yields_to != 0;
+  std::size_t due = LaneCarrier::unpaced;
   {
     const std::lock_guard lock{mutex_};
     shared_.is_isolated = is_isolated;
+    // An isolated node cannot serve the clients that would wait for their turn.
+    if (shared_.drain_pace && !is_isolated) due = shared_.drain_pace->take_due(now());
+    // The drain was undone, and the core does not know that yet.
+    if (status.is_draining && shared_.requests != 0 && !shared_.status.is_draining) due = 0;
   }
   const bool accepts = !is_isolated && !status.is_draining && !status.is_witness;
   const bool has_changed = std::exchange(clients_.are_accepted, accepts) != accepts;
@@ -248,7 +253,7 @@ void NodeReplication::steer_clients(const ReplicationStatus& status) {
   // Repeated, since the listeners may have been opened after the first call.
   if (has_changed || !accepts) cluster_.listen(accepts);
   if (accepts) return;
-  clients_.carrier->send_away(disconnects_per_tick, [this](std::size_t left) {
+  clients_.carrier->send_away(disconnects_per_tick, due, [this](std::size_t left) {
     const std::lock_guard lock{mutex_};
     shared_.connections = left;
   });
@@ -276,8 +281,14 @@ void NodeReplication::drain(bool begins) {
   const std::lock_guard lock{mutex_};
   ++shared_.requests;
   shared_.status.is_draining = begins;
+  if (!begins) shared_.drain_pace.reset();
   shared_.connections = 1;  // Until they are counted.
   obey([begins](Controller& controller) { controller.drain(begins); });
+}
+
+void NodeReplication::pace_drain(std::uint32_t rate) {
+  const std::lock_guard lock{mutex_};
+  shared_.drain_pace.emplace(rate, now());
 }
 
 void NodeReplication::retire() {
@@ -296,7 +307,8 @@ MovingFacts NodeReplication::moving() const {
           status.moves_pending,
           shared_.connections,
           {},
-          status.is_draining};
+          status.is_draining,
+          status.is_draining && shared_.drain_pace ? shared_.drain_pace->rate() : 0};
 }
 
 std::optional<ReplicationStatus> NodeReplication::replication() const {

@@ -16,6 +16,7 @@
 #include <mutex>
 #include <optional>
 
+#include "broker/api/call/disconnect_pace.hpp"
 #include "broker/api/call/lane_control.hpp"
 #include "broker/app/cluster/frame_links.hpp"
 #include "broker/app/cluster/lane_carrier.hpp"
@@ -81,6 +82,7 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
 
   void move(std::vector<std::uint16_t> lanes, std::uint16_t to) override;
   void drain(bool begins) override;
+  void pace_drain(std::uint32_t rate) override;
   void retire() override;
   void restart_stuck_lanes() override;
   MovingFacts moving() const override;
@@ -109,6 +111,7 @@ class NodeReplication final : public ReplicationHost, public LaneControl {
     std::vector<MemberNumber> leaders = std::vector<MemberNumber>(cluster::lane_count);
     bool is_isolated = false;
     std::size_t connections = 0;
+    std::optional<DisconnectPace> drain_pace;
     std::size_t requests = 0;  // Of operators, not yet reflected in `status`.
   };
 

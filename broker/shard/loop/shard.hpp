@@ -40,7 +40,6 @@ class Shard {
   void listen(int fd, Listener& listener);  // Takes fd over. On the shard's thread.
   // Connections over IP are refused by the kernel, or taken again. On the shard's thread.
   void set_listening(bool is_listening);
-  std::size_t send_away(std::size_t most);  // So many clients. How many are left.
   void start();
   // Closes the acceptors, says goodbye to clients, keeps committing; on any thread.
   void begin_stop();

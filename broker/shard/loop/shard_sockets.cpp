@@ -53,21 +53,6 @@ void Shard::listen(int fd, Listener& listener) {
   accept(*acceptors_.emplace_back(std::make_unique<Acceptor>(context_, fd, listener)));
 }
 
-// To another node. Our own bridges go with this one.
-std::size_t Shard::send_away(std::size_t most) {
-  constexpr auto elsewhere = static_cast<std::uint8_t>(mqtt::ReasonCode::use_another_server);
-  std::vector<ConnectionId> going;
-  std::size_t left = 0;
-  for (const SocketRef& socket : sockets_) {
-    const Connection* const c = std::as_const(core_.front()).find(socket->id);
-    if (c == nullptr || c->peer.own_bridge) continue;
-    ++left;
-    if (going.size() < most && c->state != Connection::State::closing) going.push_back(socket->id);
-  }
-  for (const ConnectionId id : going) core_.front().disconnector().on(hop::Evict{id, elsewhere});
-  return left;
-}
-
 // A port that the kernel has chosen is not kept by itself.
 void Shard::set_listening(bool is_listening) {
   for (const auto& acceptor : acceptors_) {

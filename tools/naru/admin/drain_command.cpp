@@ -14,6 +14,11 @@ namespace {
 
 constexpr std::chrono::milliseconds look_every{500};
 
+struct DrainOptions {
+  bool undo = false;
+  unsigned rate = 0;  // 0: not given.
+};
+
 std::string left_text(const Json& drain) {
   std::string text = member_cell(drain, "lanes") + " lanes, " + member_cell(drain, "connections") +
                      " clients, " + member_cell(drain, "spooled") + " publishes for other nodes";
@@ -35,9 +40,17 @@ Outcome run_undo(ControlClient& broker) {
   return ExitCode::done;
 }
 
-Outcome run_drain(ControlClient& broker, bool json, const bool& undo) {
-  if (undo) return run_undo(broker);
-  const auto begun = broker.call({.method = "POST", .path = "/v1/drain"});
+Outcome run_drain(ControlClient& broker, bool json, const DrainOptions& options) {
+  if (options.undo) return run_undo(broker);
+  std::string path = "/v1/drain";
+  if (options.rate != 0) {
+    const auto drain = broker.get(path);
+    if (!drain) return drain.error();
+    if (!drain->contains("rate"))
+      return Error{Errc::refused, "this broker's release would ignore --rate; omit the option"};
+    path += "?rate=" + std::to_string(options.rate);
+  }
+  const auto begun = broker.call({.method = "POST", .path = path});
   if (!begun) return begun.error();
   std::string told;
   while (true) {
@@ -59,18 +72,24 @@ Outcome run_drain(ControlClient& broker, bool json, const bool& undo) {
 
 }  // namespace
 
+CLI::Option* add_rate_option(CLI::App& command, unsigned& rate, const char* help) {
+  return command.add_option("--rate", rate, help)->check(CLI::Range(1, 10'000));
+}
+
 void add_drain_command(CLI::App& app, Invocation& invocation) {
-  const auto undo = std::make_shared<bool>(false);
+  const auto options = std::make_shared<DrainOptions>();
   CLI::App& command = add_api_command(
       app, invocation,
       {"drain", "Move lanes and clients off this node so that it can be stopped safely",
-       "drain && systemctl stop narud", with_options(run_drain, undo),
+       "drain && systemctl stop narud", with_options(run_drain, options),
        "The node rejects new connections, moves its lanes and their data to the other nodes, and\n"
        "asks connected clients to use another server. The command prints 'safe to stop' when "
        "done.\n"
        "If you interrupt it, the drain continues. If the node restarts, run it again to "
        "finish.\n"});
-  command.add_flag("--undo", *undo, "Accept clients again");
+  CLI::Option* const undo = command.add_flag("--undo", options->undo, "Accept clients again");
+  add_rate_option(command, options->rate, "Disconnect at most this many clients a second")
+      ->excludes(undo);
 }
 
 }  // namespace naru::tools
