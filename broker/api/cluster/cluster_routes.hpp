@@ -22,8 +22,13 @@ Answer get_moves(Call call);
 Answer get_drain(Call call);
 Answer begin_drain(Call call);
 Answer end_drain(Call call);
+Answer balance_clients(Call call);
+Answer answer_balance_peer(Call call);
 Answer get_store(Call call);
 Answer post_backup(Call call);
 Answer answer_backup_peer(Call call);
+
+// Returns false while this node is drained, is a witness, or is cut off from its cluster.
+bool accepts_clients(Control& control);
 
 }  // namespace naru::broker

@@ -97,8 +97,19 @@ std::vector<std::string> reasons_not_ready(Control& control, const ShardHealths&
 
 }  // namespace
 
+bool accepts_clients(Control& control) {
+  if (control.lanes() != nullptr && control.lanes()->moving().draining) return false;
+  const std::optional<ReplicationStatus> status = control.replication();
+  return !status || (status->has_majority && status->yields_to == 0 && !status->is_witness);
+}
+
 // GET /v1/health/live
-Answer get_live(Call) {
+Answer get_live(Call call) {
+  const auto must_accept = flag_parameter(call.request.query, "accepting");
+  if (!must_accept) co_return refuse(must_accept.error());
+  // Only with this status does HAProxy avoid a server and still keep its connections.
+  if (*must_accept && !accepts_clients(*call.control))
+    co_return refuse(404, "this node accepts no new clients; see GET /v1/health/ready");
   Json body;
   body["live"] = true;
   co_return reply(body);

@@ -28,17 +28,20 @@ awaitable<HttpResponse> answer(std::shared_ptr<const WaitingNode> node, HttpRequ
     json["problems"].push_back(awaited);
     co_return reply(json);
   }
-  if (request.path == Path{"v1", "health", "live"}) co_return reply(Json{{"live", true}});
+  if (request.path == Path{"v1", "health", "live"}) {
+    if (text_parameter(request.query, "accepting") == "true") co_return refuse(404, awaited);
+    co_return reply(Json{{"live", true}});
+  }
   if (request.path == Path{"v1", "health", "ready"}) {
     co_return reply(Json{{"ready", false}, {"reasons", Json::array({awaited})}}, 503);
   }
   co_return refuse(503, awaited);
 }
 
-// None of the routes of a waiting node has parameters.
 awaitable<HttpResponse> answer_with_warning(std::shared_ptr<const WaitingNode> node,
                                             HttpRequest request) {
-  Bytes warning = query_warning(request.target, {});
+  const bool is_liveness = !request.path.empty() && request.path.back() == "live";
+  Bytes warning = query_warning(request.target, is_liveness ? "accepting" : "");
   auto answering = answer(std::move(node), std::move(request));
   HttpResponse response = co_await std::move(answering);
   if (response.status < 300) response.warning = std::move(warning);
