@@ -67,6 +67,12 @@ Answer warn_of_old_copy(Call call, HttpResponse response) {
   co_return response;
 }
 
+// A node of an earlier release would ignore the rate.
+Result<void> needs_of_drain(const HttpRequest& request, FormatVersion version) {
+  if (!request.query.contains("rate")) return {};
+  return require_feature(version, feature::paced_disconnects);
+}
+
 // Released nodes send several calls to this one route.
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the signature of a route.
 Answer answer_fleet_peer(Call call) {
@@ -87,7 +93,7 @@ constexpr auto rows = std::to_array<RouteRow>({
   {"GET", "v1/totals", get_totals, Role::viewer,
    {"getTotals", "Count the sessions, records and commands of all nodes", "Totals"}},
   {"GET", "v1/health/live", get_live, Role::none,
-   {"getLiveness", "Check that the process runs", "Liveness"}},
+   {"getLiveness", "Check that the process runs", "Liveness"}, "accepting"},
   {"GET", "v1/health/ready", get_ready, Role::none,
    {"getReadiness", "Check that this node can serve clients", "Readiness", "", "200 503"}},
   {"GET", "v1/metrics", get_metrics, Role::viewer,
@@ -120,11 +126,14 @@ constexpr auto rows = std::to_array<RouteRow>({
   {"GET", "v1/drain", get_drain, Role::viewer,
    {"getDrain", "Show the progress of draining a node", "Drain"}, "node"},
   {"POST", "v1/drain", begin_drain, Role::operate,
-   {"startDrain", "Start draining a node", "Drain", "", "202"}, "node",
-   {.effect = Effect::one_node}},
+   {"startDrain", "Start draining a node", "Drain", "", "202"}, "node rate",
+   {.feature = needs_of_drain, .effect = Effect::one_node}},
   {"DELETE", "v1/drain", end_drain, Role::operate,
    {"cancelDrain", "Cancel draining a node", "Drain", "", "202"}, "node",
    {.effect = Effect::one_node}},
+  {"POST", "v1/balance", balance_clients, Role::operate,
+   {"balanceClients", "Even out the connections of the nodes", "Balance"}, "rate dry_run",
+   {.feature = needs<feature::paced_disconnects>}},
   {"GET", "v1/routes", list_routes, Role::viewer,
    {"listRoutes", "List the subscriptions of other nodes", "Routes"}, "limit after node topic"},
   {"POST", "v1/cluster", found_cluster, Role::admin,
@@ -508,6 +517,7 @@ constexpr auto rows = std::to_array<RouteRow>({
    {.key = record_set}},
   {"PUT", "v1/internal/flapping-bans/{client_id}", store_flapping_ban, Role::peer, {}, "",
    {.key = record_set}},
+  {"POST", "v1/internal/balance", answer_balance_peer, Role::peer, {}},
   {"POST", "v1/internal/backup", answer_backup_peer, Role::peer, {}},
   {"POST", "v1/internal/erasures", answer_erasure_peer, Role::peer, {}},
   {"POST", "v1/internal/fleet", answer_fleet_peer, Role::peer, {}},

@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/api/call/balance_lease.hpp"
 #include "broker/api/call/format_facts.hpp"
 #include "broker/api/call/lane_control.hpp"
 #include "broker/api/call/member_facts.hpp"
@@ -141,6 +142,7 @@ class Control {
   // A lane is set when a call has waited for it in vain, and cleared when it answers. Meanwhile
   // no call waits for it.
   LaneSet overdue_lanes;
+  BalanceLease balance_lease;
 };
 
 }  // namespace naru::broker

@@ -159,12 +159,30 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::cluster_sche
     step:MoveStep
     waiting:int Lanes that have not moved yet
     failure:str? What keeps it from finishing
+    rate:int? The limit of its disconnects a second
     lanes:int Lanes that it still leads
     connections:int Clients that are still connected
     spooled:int Messages that it stores for unreachable nodes
     safe:bool Whether it can be stopped for good
     replicas:int Replicas that it still holds
     retired:bool Whether it has been removed)"},
+  {"BalancedNode", "A node's connections, without this broker's own bridges", R"(
+    number!int Its number
+    name:str Its name
+    address!str Its cluster address
+    accepting!bool Whether it accepted clients at the start; the other nodes are left out
+    before!int? Connections at the start; null if it was unreachable
+    surplus!int Connections above an equal share at the start
+    disconnected!int Clients that it has disconnected
+    after!int? Connections at the end; null if it was unreachable)"},
+  {"Balance", "The result of evening out the connections", R"(
+    balanced!bool Whether the nodes that accept clients are even
+    failure!str? Why they could not be evened out
+    dry_run!bool Whether it has only counted
+    rate!int The limit of disconnects a second
+    disconnected!int Clients that were disconnected
+    not_returned!int The disconnects minus the connections that are newer than the run
+    nodes![BalancedNode])"},
   {"LostLanes", "The lanes that have lost their replicas", R"(
     empty![int] Lanes without a copy
     outdated![int] Lanes with only an old copy

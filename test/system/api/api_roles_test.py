@@ -93,6 +93,7 @@ ROUTES_BY_ROLE = {
         DELETE /v1/clients/{client_id}/session
         DELETE /v1/devices/{device}/shadow
         DELETE /v1/devices/{device}/state
+        POST /v1/balance
         POST /v1/drain
         DELETE /v1/drain
         POST /v1/held-commands/cancel

@@ -26,7 +26,7 @@ NOT_READING = {
     "naru ca": "import init issue remove revoke template token",
     "naru ca template": "delete set",
     "naru campaign": "cancel",
-    "naru clients": "forget kick",
+    "naru clients": "balance forget kick",
     "naru cluster": "backup init restart-lanes restore retire upgrade",
     "naru cmd": "cancel send",
     "naru config": "reload",

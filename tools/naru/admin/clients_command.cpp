@@ -3,6 +3,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "tools/naru/admin/lane_commands.hpp"
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
@@ -220,6 +221,7 @@ void add_clients_command(CLI::App& app, Invocation& invocation) {
        "clients forget local.house7", with_options(run_forget, options)});
   add_client_id(forget, options);
   options->confirmation.add_flag(forget);
+  add_balance_command(*clients, invocation);
 }
 
 void add_subscriptions_command(CLI::App& app, Invocation& invocation) {

@@ -1,0 +1,115 @@
+// broker/api/cluster/balance_step.cpp
+#include "broker/api/cluster/balance_step.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/call/all_nodes.hpp"
+#include "broker/api/call/ask.hpp"
+#include "broker/api/cluster/cluster_routes.hpp"
+#include "broker/shard/shard_core.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr std::uint64_t balance_step_seconds = 5;
+
+// Clients that lose nothing go first.
+awaitable<std::uint64_t> disconnect_cheapest(Control* control, std::uint64_t count) {
+  const StoreMillis since = control->balance_lease.began_at;
+  const std::size_t first = control->balance_lease.next_shard++, shards = control->shards();
+  std::uint64_t done = 0;
+  for (std::size_t turn = 0; turn < 2 * shards && done < count; ++turn) {
+    const MoveCost cost = turn < shards ? MoveCost::nothing : MoveCost::live_messages;
+    const auto left = static_cast<std::size_t>(count - done);
+    Question<std::size_t> question = [since, cost, left](ShardCore& core) {
+      return move_clients(core.front(), left,
+                          [&](const Connection& c) { return move_cost(c, since) == cost; });
+    };
+    const auto shard = static_cast<std::uint16_t>((first + turn) % shards);
+    auto asking = ask<std::size_t>(control, shard, std::move(question));
+    const std::size_t moved = co_await std::move(asking);
+    done += moved;
+  }
+  co_return done;
+}
+
+awaitable<ClientCounts> count_own_clients(Control* control, StoreMillis since) {
+  ClientCounts counts;
+  for (std::uint16_t shard = 0; shard < control->shards(); ++shard) {
+    Question<ClientCounts> question = [since, counts](ShardCore& core) {
+      ClientCounts sum = counts;
+      add_client_counts(core.front(), since, sum);
+      return sum;
+    };
+    auto asking = ask<ClientCounts>(control, shard, std::move(question));
+    counts = co_await std::move(asking);
+  }
+  co_return counts;
+}
+
+awaitable<BalanceAnswer> run_own_balance_step(Control* control, BalanceStep step) {
+  using State = BalanceAnswer::State;
+  BalanceLease& lease = control->balance_lease;
+  BalanceAnswer answer{accepts_clients(*control) ? State::accepting : State::not_accepting};
+  if (step.is_last) {
+    lease.release(step.run);
+  } else if (step.run != 0 && !lease.acquire(step.run, step.from, control->store_now())) {
+    answer.state = State::in_other_run;
+    answer.other_run_from = lease.node;
+  } else if (step.disconnect == 0) {
+    auto counting =
+        count_own_clients(control, step.run == 0 ? control->store_now() : lease.began_at);
+    answer.counts = co_await std::move(counting);
+  } else if (answer.state == State::accepting) {
+    auto disconnecting = disconnect_cheapest(control, step.disconnect);
+    answer.disconnected = co_await std::move(disconnecting);
+  }
+  co_return answer;
+}
+
+}  // namespace
+
+awaitable<BalanceAnswer> run_balance_step(Control* control, MemberFacts member, BalanceStep step) {
+  BalanceAnswer answer;
+  if (member.state == "self") {
+    auto running = run_own_balance_step(control, step);
+    answer = co_await std::move(running);
+  } else if (member.linked) {
+    const Json request{{"run", step.run},
+                       {"from", step.from},
+                       {"disconnect", step.disconnect},
+                       {"is_last", step.is_last}};
+    auto calling = call_node(
+        control, member.number,
+        make_request("POST", "/v1/internal/balance", dump(request), balance_step_seconds));
+    const HttpResponse response = co_await std::move(calling);
+    const Json body = parse_json(response.body).value_or(Json{});
+    if (response.status != 200 || !body.is_object()) co_return answer;
+    const auto count = [&body](const char* name) { return body.value(name, std::uint64_t{0}); };
+    answer = {static_cast<BalanceAnswer::State>(count("state")),
+              {count("connections"), count("movable"), count("recent")},
+              count("disconnected"),
+              static_cast<std::uint16_t>(count("other_run_from"))};
+  }
+  co_return answer;
+}
+
+// POST /v1/internal/balance
+Answer answer_balance_peer(Call call) {
+  const Json request = parse_json(call.request.body).value_or(Json{});
+  if (!request.is_object()) co_return refuse(400, "the body is not a JSON object");
+  const BalanceStep step{
+      request.value("run", std::uint64_t{0}), request.value("from", std::uint16_t{0}),
+      request.value("disconnect", std::uint64_t{0}), request.value("is_last", false)};
+  auto running = run_own_balance_step(call.control, step);
+  const BalanceAnswer answer = co_await std::move(running);
+  const Json body{{"state", static_cast<unsigned>(answer.state)},
+                  {"connections", answer.counts.connections},
+                  {"movable", answer.counts.movable},
+                  {"recent", answer.counts.recent},
+                  {"disconnected", answer.disconnected},
+                  {"other_run_from", answer.other_run_from}};
+  co_return reply(body);
+}
+
+}  // namespace naru::broker

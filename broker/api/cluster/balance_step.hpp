@@ -1,0 +1,32 @@
+// broker/api/cluster/balance_step.hpp
+//
+// One node's part in a run of POST /v1/balance: it counts its clients, or disconnects some.
+//
+// Coroutines on shard 0.
+#pragma once
+
+#include "broker/api/call/call.hpp"
+#include "broker/api/call/member_facts.hpp"
+#include "broker/session/front/client_moves.hpp"
+
+namespace naru::broker {
+
+struct BalanceStep {
+  std::uint64_t run = 0;         // 0 for a dry run, which takes no lease.
+  std::uint16_t from = 0;        // The member that carries out the run.
+  std::uint64_t disconnect = 0;  // The node counts its clients only if this is 0.
+  bool is_last = false;          // Releases the lease, and does nothing else.
+};
+
+struct BalanceAnswer {
+  enum class State : std::uint8_t { accepting, not_accepting, unreachable, in_other_run };
+  State state = State::unreachable;
+  ClientCounts counts{};
+  std::uint64_t disconnected = 0;
+  std::uint16_t other_run_from = 0;  // With in_other_run: the member that carries it out.
+};
+
+// Carries out the step on that member, which can be this node.
+awaitable<BalanceAnswer> run_balance_step(Control* control, MemberFacts member, BalanceStep step);
+
+}  // namespace naru::broker
