@@ -38,9 +38,8 @@ void LaneCarrier::send_away(std::size_t shard_max, std::size_t node_max,
     std::atomic<std::size_t> asked{0}, left{0};
   };
   const auto shared = std::make_shared<Shared>();
-  // The Unix socket stays open, so a client that returns to it must not use up the rate.
-  const auto is_chosen = [shared, node_max](const Connection& c) {
-    return c.peer.address == "unix" || shared->asked++ < node_max;
+  const auto is_chosen = [shared, node_max](const Connection&) {
+    return shared->asked++ < node_max;
   };
   ask(
       [shared, shard_max, is_chosen](ShardCore& core) {
