@@ -83,6 +83,9 @@ class SinkCore {
   void on_erased() { drop_target(); }
   // The target holds its records on purpose, until their batch is full. That is not a stall.
   void on_collecting(Instant now) { moved_at_ = now; }
+  // The sink's thread did not run for this long, as in a stopped process. That time does not count
+  // against the target, whose response may be waiting to be read.
+  void on_suspended(Duration time, Instant now) { moved_at_ = std::min(moved_at_ + time, now); }
   // Returns true if the target should not wait for fuller batches.
   bool wants_flush() const;
   void set_paused(bool paused, Instant now);

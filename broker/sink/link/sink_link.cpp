@@ -81,8 +81,17 @@ void SinkLink::start() {
                      ("sink-" + plan_.identity.name).substr(0, 15).c_str());
 }
 
+void SinkLink::check_suspension(Instant now) {
+  const Duration gap = now - beat_.load();
+  if (gap <= 2 * beat_every) return;
+  beat_ = now;
+  core_.on_suspended(gap, now);
+}
+
 void SinkLink::beat() {
-  beat_ = host_.now();
+  const Instant now = host_.now();
+  check_suspension(now);
+  beat_ = now;
   log_loss(false);
   beat_timer_.expires_after(beat_every);
   beat_timer_.async_wait([this](const boost::system::error_code& error) {
@@ -152,7 +161,9 @@ std::optional<SinkCore::Action> SinkLink::next_action() {
   const std::uint64_t serial = host_.erasure_serial();
   if (std::exchange(erasures_checked_, serial) != serial && holds_erased_record())
     core_.on_erased();
-  return core_.next(host_.now());
+  const Instant now = host_.now();
+  check_suspension(now);
+  return core_.next(now);
 }
 
 // A record that retention has deleted counts too: nothing shows whether the erasure covers it.

@@ -103,6 +103,8 @@ class SinkLink final : public SinkTargetOwner {
  private:
   void make_fence(Rng rng);
   void beat();
+  // Tells the core if a beat is overdue at `now`.
+  void check_suspension(Instant now);
   void turn();
   std::optional<SinkCore::Action> next_action();
   // Returns true if the store lacks a record that the target still holds, or cannot be read.

@@ -1,10 +1,12 @@
-"""A sink whose target is down while the stream's retention goes on."""
+"""When a sink is stalled, and what it says while the stream's retention goes on."""
 
 import re
+import signal
+import threading
 
 from cluster_actions import await_problem
 from kafka_checks import await_drained, sink
-from narud_server import wait_until
+from narud_server import let_pass, wait_until
 from scripted_http import Response
 from sink_destinations import STREAM, sections
 from stored_reports import send_reports
@@ -61,3 +63,23 @@ def test_a_loss_is_counted_at_once_and_only_once(scripted, start_broker):
     logged = re.findall(r"sink_lost .*?records=(\d+)", broker.log())
     assert sum(map(int, logged)) == total - len(delivered)
     assert sink(broker)["lost"] == 0
+
+
+def test_a_frozen_broker_does_not_blame_the_target(scripted, start_broker):
+    may_respond = threading.Event()
+    server = scripted(lambda _: may_respond.wait(60) and Response())
+    broker = start_broker("", sections("http", f"url {server.url}", STREAM))
+    send_reports(broker, range(1), topic="report/{}")
+    wait_until(lambda: server.requests)
+    broker.process.send_signal(signal.SIGSTOP)
+    let_pass(6)  # A sink is stalled after five seconds.
+    broker.process.send_signal(signal.SIGCONT)
+    wait_until(lambda: sink(broker)["last_error"] != "the target is hung")
+    may_respond.set()
+    await_drained(broker)
+    assert "sink_stalled" not in broker.log()
+
+    may_respond.clear()  # A target that really is silent is still noticed.
+    send_reports(broker, range(1, 2), topic="report/{}")
+    await_problem(broker, "the target is not responding")
+    may_respond.set()
