@@ -69,20 +69,21 @@ void warn_of_root(const Node& node) {
       {{"remedy", "run narud as a dedicated user, for example with User= in the systemd unit"}});
 }
 
-// What systemd hears between two signals: where something hangs nothing, and it acts in the end.
+// Logs a stall of a shard or the disk, and withholds systemd's watchdog notification meanwhile. It
+// runs on the main thread, which does not wait for the store.
 class SignsOfLife {
  public:
   SignsOfLife(Node& node, const ServiceSocket& service) : node_(node), service_(service) {}
 
-  // Zero: nobody listens.
   Duration every() const {
-    if (!service_.is_open()) return Duration{0};
-    return service_.watchdog() == Duration{0} ? Seconds{10} : service_.watchdog() / 4;
+    const bool has_watchdog = service_.is_open() && service_.watchdog() != Duration{0};
+    return has_watchdog ? service_.watchdog() / 4 : Seconds{10};
   }
   void give() {
     const std::string stuck = node_.stuck_part(every());
     if (stuck.empty()) {
       service_.alive();
+      if (!was_well_) log(Severity::notice, "progress_resumed");
     } else if (was_well_) {
       log(Severity::error, "no_progress", {{"reason", stuck}});
     }
@@ -101,8 +102,7 @@ int next_signal(const sigset_t& signals, SignsOfLife& life) {
   const timespec wait{static_cast<std::time_t>(micros / 1'000'000),
                       static_cast<long>(micros % 1'000'000 * 1000)};
   while (true) {
-    const int signal =
-        micros == 0 ? sigwaitinfo(&signals, nullptr) : sigtimedwait(&signals, nullptr, &wait);
+    const int signal = sigtimedwait(&signals, nullptr, &wait);
     if (signal > 0) return signal;
     if (errno == EAGAIN) life.give();
   }
