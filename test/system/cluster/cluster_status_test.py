@@ -12,6 +12,7 @@ import pytest
 from cluster_actions import await_problem, naru, number_of, run_naru
 from narud_cluster import UnreplicatedCluster
 from narud_server import DEFAULT_SECTIONS, naru_binary, wait_until
+from raw_mqtt import V5
 from sleepers import Sleepers
 from stored_reports import send_reports
 
@@ -71,6 +72,33 @@ def test_a_missing_member_is_named_with_its_share(start_named):
     assert re.search(r"partial the counts below lack 8\d of 256 lanes; no answer from cedar",
                      on_terminal(first, "status"))
     assert f"node {number} (cedar) was removed" in naru(first, "nodes", "--forget", "cedar")
+
+
+def test_texts_name_a_member_that_the_api_gives_as_a_number(start_named, dial):
+    first, second, third = start_named("ash", "birch", "cedar")
+    ash, birch, cedar = map(number_of, (first, second, third))
+    client_id = next(f"car{n}" for n in range(100)
+                     if first.get(f"/v1/lanes?of=car{n}")["lanes"][0]["node"] == ash)
+    lane = first.get(f"/v1/lanes?of={client_id}")["lanes"][0]["lane"]
+    car = dial(third, V5)
+    car.connect(client_id)
+    car.subscribe("door", 0)
+    assert f"{birch} (birch) 8" in on_terminal(first, "lanes")
+    assert f"door {cedar} (cedar)" in on_terminal(first, "routes")
+    assert f"{cedar} (cedar) 1" in on_terminal(first, "routes", "--count")
+    assert "cedar" not in naru(first, "lanes") + naru(first, "routes")  # Scripts read these.
+
+    third.kill9()
+    await_problem(first, "cedar")
+    label = f"node {cedar} (cedar)"
+    assert f"is connected to {label}; only" in naru(first, "clients", "explain", client_id)
+    assert f"{label} did not answer" in run_naru(first, "clients", "list").stderr
+    assert f"{label} is unreachable" in run_naru(first, "rule", "disable", "telemetry").stderr
+    moved = run_naru(first, "lanes", "move", lane, "--to", birch)
+    assert f"node {ash} (ash): {label} cannot be reached" in moved.stderr
+    assert first.get("/v1/lanes/moves")["failure"] == f"node {cedar} cannot be reached"
+    await_problem(first, "is dead")
+    assert f"{label} was removed" in naru(first, "nodes", "delete", cedar)
 
 
 def test_commands_take_a_name_or_an_address(start_named):

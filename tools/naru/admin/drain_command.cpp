@@ -19,11 +19,11 @@ struct DrainOptions {
   unsigned rate = 0;  // 0: not given.
 };
 
-std::string left_text(const Json& drain) {
+std::string left_text(ControlClient& broker, const Json& drain) {
   std::string text = member_cell(drain, "lanes") + " lanes, " + member_cell(drain, "connections") +
                      " clients, " + member_cell(drain, "spooled") + " publishes for other nodes";
   const Json failure = find_member(drain, "failure");
-  return failure.is_string() ? text + "; blocked: " + failure.get<std::string>() : text;
+  return failure.is_string() ? text + "; blocked: " + broker.members().expand(cell(failure)) : text;
 }
 
 Outcome run_undo(ControlClient& broker) {
@@ -63,7 +63,7 @@ Outcome run_drain(ControlClient& broker, bool json, const DrainOptions& options)
       print_answer(*drain, json, "safe to stop\n");
       return ExitCode::done;
     }
-    const std::string left = left_text(*drain);
+    const std::string left = left_text(broker, *drain);
     if (!json && left != told) print("remaining: " + left + "\n");
     told = left;
     std::this_thread::sleep_for(look_every);

@@ -68,7 +68,7 @@ Result<Progress> ask_progress(ControlClient& broker, const Json& from) {
     const bool rests = find_member(*moves, "waiting") == Json(0);
     progress.rests = progress.rests && rests;
     if (rests && failure.is_string()) {
-      progress.failure = "node " + node.dump() + ": " + failure.get<std::string>();
+      progress.failure = broker.members().expand("node " + cell(node) + ": " + cell(failure));
     }
   }
   return progress;
@@ -112,7 +112,10 @@ Outcome run_move(const Invocation& invocation, Wanted wanted) {
                  std::to_string(there) + " of " + std::to_string(wanted.lanes.size()) +
                      " lanes have moved; the others have not. " + progress->failure};
   }
-  print(std::to_string(there) + (there == 1 ? " lane is" : " lanes are") + " on " + member->label +
+  // Released scripts that give a number compare this line.
+  const bool is_number = wanted.node == std::to_string(wanted.to);
+  const std::string label = is_number ? "node " + wanted.node : member->label;
+  print(std::to_string(there) + (there == 1 ? " lane is" : " lanes are") + " on " + label +
         " now\n");
   return ExitCode::done;
 }

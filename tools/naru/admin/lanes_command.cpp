@@ -26,7 +26,11 @@ std::string in_runs(const std::vector<std::uint64_t>& numbers) {
   return text;
 }
 
-std::string node_cell(std::uint64_t node) { return node == 0 ? "this one" : std::to_string(node); }
+// Scripts read the number from a pipe.
+std::string node_cell(ControlClient& broker, std::uint64_t node, Shape shape) {
+  if (node == 0) return "this one";
+  return shape == Shape::aligned ? broker.members().label(Json(node)) : std::to_string(node);
+}
 
 Outcome run_lanes(ControlClient& broker, bool json, const std::string& key) {
   const auto answer = broker.get("/v1/lanes" + (key.empty() ? "" : "?of=" + percent_encode(key)));
@@ -43,8 +47,9 @@ Outcome run_lanes(ControlClient& broker, bool json, const std::string& key) {
   }
   Table table{{"NODE", "LANES", "NUMBERS"}};
   for (const auto& [node, numbers] : by_node) {
-    table.add({node == 0 && lanes.front().contains("replicas") ? "none" : node_cell(node),
-               std::to_string(numbers.size()), in_runs(numbers)});
+    table.add(
+        {node == 0 && lanes.front().contains("replicas") ? "none" : node_cell(broker, node, shape),
+         std::to_string(numbers.size()), in_runs(numbers)});
   }
   std::string others;
   if (key.empty()) {

@@ -10,7 +10,7 @@ namespace naru::tools {
 
 Result<ChosenMember> choose_member(ControlClient& broker, const std::string& argument) {
   if (const auto number = naru::broker::parse_number(argument))
-    return ChosenMember{*number, "node " + argument};
+    return ChosenMember{*number, "node " + broker.members().label(Json(*number))};
   const auto nodes = broker.get("/v1/nodes");
   if (!nodes) return nodes.error();
   std::vector<std::uint64_t> numbers;

@@ -14,7 +14,7 @@ namespace naru::tools {
 
 struct ChosenMember {
   std::uint64_t number = 0;
-  std::string label;  // For messages: "node 4 (node-2)", or "node 4" if the argument was 4.
+  std::string label;  // For messages: "node 4 (node-2)".
 };
 
 // `argument` is a member's number, cluster_node_name or cluster address. Digits are always a

@@ -2,6 +2,7 @@
 #include "tools/naru/admin/nodes_text.hpp"
 
 #include "tools/naru/admin/usage_text.hpp"
+#include "tools/naru/cli/member_labels.hpp"
 
 namespace naru::tools {
 namespace {
@@ -66,7 +67,7 @@ std::string nodes_text(const Json& answer, Shape shape, bool is_wide) {
   const Json holders = find_member(answer, "format_held_by");
   if (shape != Shape::tabs && !holders.empty()) {
     problems += "format version " + member_cell(answer, "format_version") +
-                " is held back by the nodes " + cell(holders) +
+                " is held back by the nodes " + MemberLabels{answer}.list(holders) +
                 ": they are unreachable, run an earlier release or have max_format_version\n";
   }
   std::string usage = shape == Shape::tabs ? "" : usage_table(nodes);

@@ -31,16 +31,30 @@ Result<std::string> path_of(ControlClient& broker, const RoutesOptions& options)
   return path;
 }
 
+// Only a terminal gets the names, because scripts read the number from a pipe.
+Outcome print_routes(ControlClient& broker, Json list, const std::vector<Column>& columns,
+                     bool json) {
+  if (output_shape(json) == Shape::aligned) {
+    for (Json& each : list) each["node"] = broker.members().label(find_member(each, "node"));
+  }
+  print_list(list, columns, json);
+  return ExitCode::done;
+}
+
 Outcome run_routes(ControlClient& broker, bool json, const RoutesOptions& options) {
   if (options.count) {
-    return print_list_in(broker.get("/v1/routes?limit=1"), "nodes",
-                         {{"NODE", "node"}, {"BY CLIENTS", "by_clients"}, {"BY LANES", "by_lanes"}},
-                         json);
+    const auto answer = broker.get("/v1/routes?limit=1");
+    if (!answer) return answer.error();
+    return print_routes(broker, find_member(*answer, "nodes"),
+                        {{"NODE", "node"}, {"BY CLIENTS", "by_clients"}, {"BY LANES", "by_lanes"}},
+                        json);
   }
   const auto path = path_of(broker, options);
   if (!path) return path.error();
-  return print_pages(
-      broker, {.path = *path, .name = "routes", .limit = options.limit},
+  auto routes = collect_pages(broker, {.path = *path, .name = "routes", .limit = options.limit});
+  if (!routes) return routes.error();
+  return print_routes(
+      broker, std::move(*routes),
       {{"FILTER", "filter"}, {"NODE", "node"}, {"CLIENTS", "by_clients"}, {"LANES", "lanes"}},
       json);
 }

@@ -53,7 +53,7 @@ Outcome run_change(ControlClient& broker, bool json, const std::string& name, co
   const auto told =
       broker.call({.method = "POST", .path = "/v1/sinks/" + percent_encode(name) + "/" + change});
   if (!told) return told.error();
-  warn_of_unreached_nodes(*told);
+  warn_of_unreached_nodes(broker, *told);
   if (find_member(*told, "stored") == Json(false))
     print_error("the cluster could not store this; repeat it when naru status is green");
   print_answer(*told, json, "sink " + name + ": " + change + "d\n");

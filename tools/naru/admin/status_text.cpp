@@ -10,6 +10,7 @@
 
 #include "storage/base/behaviour.hpp"
 #include "tools/naru/admin/usage_text.hpp"
+#include "tools/naru/cli/member_labels.hpp"
 #include "tools/naru/cli/time_argument.hpp"
 
 namespace naru::tools {

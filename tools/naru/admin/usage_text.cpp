@@ -4,6 +4,8 @@
 #include <array>
 #include <cstdio>
 
+#include "tools/naru/cli/member_labels.hpp"
+
 namespace naru::tools {
 namespace {
 
@@ -54,10 +56,6 @@ std::string usage_table(const Json& nodes) {
                cells.sync});
   }
   return table.empty() ? "" : table.text(Shape::aligned);
-}
-
-std::string name_or_address(const Json& node) {
-  return member_cell(node, node.contains("name") ? "name" : "address");
 }
 
 }  // namespace naru::tools

@@ -21,7 +21,5 @@ std::string format_one_decimal(double value);
 std::string usage_text(const Json& node);
 // Returns a row for each node that has reported its usage, or an empty string if none has.
 std::string usage_table(const Json& nodes);
-// Returns the node's name, or its address if it has none.
-std::string name_or_address(const Json& node);
 
 }  // namespace naru::tools

@@ -61,9 +61,9 @@ void print_object(const Json& value, bool json) {
   print_leaves(readable, false);
 }
 
-void warn_of_unreached_nodes(const Json& answer) {
+void warn_of_unreached_nodes(ControlClient& broker, const Json& answer) {
   if (!answer.contains("missing")) return;
-  print_error("nodes " + json_text(answer.at("missing")) +
+  print_error("nodes " + broker.members().list(answer.at("missing")) +
               " did not confirm the change; they apply it when they reach the cluster again");
 }
 

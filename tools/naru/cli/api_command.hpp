@@ -59,6 +59,6 @@ auto with_options(Outcome (*run)(ControlClient&, bool, const Options&),
 void print_answer(const Json& answer, bool json, std::string_view text);
 // Prints the value as JSON, or a row for each of its leaves. Members named *_at are times.
 void print_object(const Json& value, bool json);
-void warn_of_unreached_nodes(const Json& answer);
+void warn_of_unreached_nodes(ControlClient& broker, const Json& answer);
 
 }  // namespace naru::tools

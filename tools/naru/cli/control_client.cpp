@@ -231,8 +231,10 @@ Result<Json> ControlClient::call(const Request& request) {
   const bool lacks_lanes = body->contains("missing_lanes");
   // After other changes, `missing` names nodes that follow later, and nothing is incomplete.
   const Json missing = is_read || lacks_lanes ? find_member(*body, "missing") : Json();
-  for (const Json& node : missing)
-    warn_once("node " + cell(node) + " did not answer: its data is missing from this answer");
+  for (const Json& node : missing) {
+    warn_once("node " + members().label(node) +
+              " did not answer: its data is missing from this answer");
+  }
   if (lacks_lanes)
     warn_once("the answer is incomplete: some lanes are unavailable; see naru status");
   if (requires_complete_ && (lacks_lanes || !missing.empty() || (is_read && answer->has_warning))) {
@@ -241,6 +243,14 @@ Result<Json> ControlClient::call(const Request& request) {
                                           "repeat the command when all are available"};
   }
   return body;
+}
+
+const MemberLabels& ControlClient::members() {
+  if (!members_) {
+    const auto answer = text({.path = "/v1/nodes"});
+    members_.emplace(answer ? read_json(*answer).value_or(Json{}) : Json{});
+  }
+  return *members_;
 }
 
 void ControlClient::warn_once(const std::string& text) {

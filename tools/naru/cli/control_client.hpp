@@ -17,6 +17,7 @@
 #include "storage/base/clock.hpp"
 #include "storage/base/result.hpp"
 #include "tools/naru/cli/api_address.hpp"
+#include "tools/naru/cli/member_labels.hpp"
 #include "tools/naru/cli/output.hpp"
 
 namespace naru::tools {
@@ -56,6 +57,8 @@ class ControlClient {
   Result<Json> call(const Request& request);
   Result<std::string> text(const Request& request);  // The same where the answer is no JSON.
   Result<Json> get(std::string path) { return call({.path = std::move(path)}); }
+  // Asks for the members at the first call. If that fails, the labels have only numbers.
+  const MemberLabels& members();
 
   bool is_remote() const { return remote_.has_value(); }
   // The saved context that named this broker, or an empty string.
@@ -78,6 +81,7 @@ class ControlClient {
   std::string context_;
   bool requires_complete_ = false;
   std::unique_ptr<Transfer> transfer_;
+  std::optional<MemberLabels> members_;
   std::set<std::string> warnings_;  // That were printed.
 };
 

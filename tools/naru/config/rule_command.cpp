@@ -214,7 +214,8 @@ Outcome run_change(ControlClient& broker, bool json, const std::string& name, bo
        .path = "/v1/rules/" + percent_encode(name) + (enabled ? "/enable" : "/disable")});
   if (!told) return with_remedy(told.error(), which_rules);
   for (const Json& node : find_member(*told, "missing")) {
-    print_error("node " + cell(node) + " is unreachable: it applies the change when it returns");
+    print_error("node " + broker.members().label(node) +
+                " is unreachable: it applies the change when it returns");
   }
   print_answer(
       *told, json,

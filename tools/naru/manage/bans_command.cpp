@@ -38,7 +38,7 @@ Outcome add_ban(ControlClient& broker, bool json, const BanOptions& options) {
   print_answer(*ban, json, banned_name(*ban) + " is banned until " + end + "\n");
   if (options.kind != "address" && options.value.find('*') != std::string::npos)
     print_error("* is not a wildcard in a ban; only this exact name is banned");
-  warn_of_unreached_nodes(*ban);
+  warn_of_unreached_nodes(broker, *ban);
   return ExitCode::done;
 }
 
@@ -57,7 +57,7 @@ Outcome remove_ban(ControlClient& broker, bool json, const BanOptions& options) 
       broker.call({.method = "DELETE", .path = ban_path(options), .limit = cluster_change_time});
   if (!answer) return with_remedy(answer.error(), "`naru bans list` lists the bans");
   print_answer(*answer, json, "the ban of " + banned_name(*answer) + " is removed\n");
-  warn_of_unreached_nodes(*answer);
+  warn_of_unreached_nodes(broker, *answer);
   return ExitCode::done;
 }
 

@@ -88,7 +88,7 @@ Result<Json> call_identity(ControlClient& broker, const CaOptions& options, cons
                              .path = "/v1/ca/identities/" + percent_encode(options.name) + rest,
                              .body = body.is_object() ? json_text(body) : "",
                              .limit = cluster_change_time});
-  if (answer) warn_of_unreached_nodes(*answer);
+  if (answer) warn_of_unreached_nodes(broker, *answer);
   if (answer || body.is_object()) return answer;
   return with_remedy(answer.error(), "`naru ca list` lists them");
 }

@@ -25,7 +25,7 @@ Outcome change_template(ControlClient& broker, bool json, const std::string& nam
   if (!answer) return with_remedy(answer.error(), "`naru ca template list` lists them");
   print_answer(*answer, json,
                "template " + name + (body.is_null() ? " is deleted\n" : " is set\n"));
-  warn_of_unreached_nodes(*answer);
+  warn_of_unreached_nodes(broker, *answer);
   return ExitCode::done;
 }
 

@@ -81,7 +81,7 @@ Outcome send_definition(ControlClient& broker, bool json, const DefinitionOption
   print_answer(*answer, json, options.noun + " " + printable(options.name) + outcome);
   if (loss) print_error(loss->done);
   print_warnings(*answer);
-  warn_of_unreached_nodes(*answer);
+  warn_of_unreached_nodes(broker, *answer);
   return ExitCode::done;
 }
 

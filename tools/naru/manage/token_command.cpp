@@ -60,7 +60,7 @@ Outcome create_token(ControlClient& broker, bool json, const TokenOptions& optio
   }
   if (output_shape(json) == Shape::aligned)
     print_error("store this token now; it cannot be shown again");
-  warn_of_unreached_nodes(*token);
+  warn_of_unreached_nodes(broker, *token);
   return ExitCode::done;
 }
 
@@ -98,7 +98,7 @@ Outcome revoke_token(ControlClient& broker, bool json, const TokenOptions& optio
                              .limit = cluster_change_time});
   if (!answer) return with_remedy(answer.error(), "`naru token list` lists them");
   if (!json) print("token " + options.name + " is revoked\n");
-  warn_of_unreached_nodes(*answer);
+  warn_of_unreached_nodes(broker, *answer);
   const SenderOptions sender{"token:" + options.name, member_cell(*answer, "id")};
   if (answer->contains("open_commands") &&
       (options.cancels_commands ||
