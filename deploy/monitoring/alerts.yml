@@ -94,6 +94,13 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is {{ $value }} % full"
           description: Streams can reject records from 80 % on. GET /v1/store lists the largest users.
+      - alert: NaruDiskFullSoon
+        expr: naru_disk_full_in_seconds < 3 * 86400
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full in {{ $value | humanizeDuration }}"
+          description: Add space, or remove one of the largest users that naru status names.
       - alert: NaruDiskFull
         expr: min without (work) (naru_disk_room) == 0
         for: 1m

@@ -81,6 +81,10 @@ constexpr auto bridge_rows = std::to_array<MetricRow<BridgeStats>>({
   {&B::repeated,  "naru_bridge_repeated_total", counter, "Messages not forwarded again, to prevent a loop."},
 });
 
+constexpr auto disk_forecast_rows = std::to_array<MetricRow<DiskForecastStats>>({
+  {&DiskForecastStats::full_in_s, "naru_disk_full_in_seconds", gauge, "Estimated time until the disk has no space for streams. Present only while the disk fills steadily."},
+});
+
 constexpr auto certificate_rows = std::to_array<MetricRow<CertificateStats>>({
   {&CertificateStats::expiry_s, "naru_certificate_expiry_timestamp_seconds", gauge, "Unix time of the first expiry among the certificates or CRLs that a listener or a bridge has loaded from the file of this option."},
 });
@@ -136,6 +140,7 @@ std::vector<MetricEntry> metric_list() {
   std::vector<MetricEntry> list;
   list.push_back({info_name, gauge, info_help, {"version"}});
   list_rows(list, node_rows);
+  list_rows(list, disk_forecast_rows);
   list_rows(list, member_rows());
   list_rows(list, replica_rows());
   list_rows(list, counter_rows());
@@ -156,6 +161,7 @@ Bytes metrics_text(const Scrape& scrape) {
   expose_head(out, info_name, gauge, info_help);
   expose_sample(out, info_name, {{"version", scrape.version}}, 1);
   expose(out, node_rows, scrape.node);
+  if (scrape.disk_forecast) expose(out, disk_forecast_rows, *scrape.disk_forecast);
   expose(out, member_rows(), scrape.members);
   expose(out, replica_rows(), scrape.replicas);
   expose(out, counter_rows(), scrape.counters);

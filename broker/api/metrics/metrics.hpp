@@ -37,6 +37,10 @@ struct CertificateStats {
   std::uint64_t expiry_s = 0;
 };
 
+struct DiskForecastStats {
+  std::uint64_t full_in_s = 0;
+};
+
 struct SinkStats {
   std::uint64_t stalled = 0, lag = 0, lag_s = 0;
   std::uint64_t delivered = 0, dead_letters = 0, lost = 0, targets = 0, paused = 0;
@@ -49,6 +53,7 @@ struct SourceStats {
 // Everything one scrape has gathered.
 struct Scrape {
   NodeStats node;
+  std::optional<DiskForecastStats> disk_forecast;  // Set while the disk fills.
   MemberTally members;
   ReplicaTally replicas;
   ShardCounters counters;

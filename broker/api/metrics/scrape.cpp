@@ -109,6 +109,8 @@ void add_rules(Scrape& scrape, const std::vector<RuleTotals>& rules) {
 void add_store(Scrape& scrape, const StoreFacts& store) {
   NodeStats& node = scrape.node;
   node.disk_free = store.free_bytes;
+  if (store.full_in)
+    scrape.disk_forecast = DiskForecastStats{static_cast<std::uint64_t>(store.full_in->count())};
   node.store_log = store.log_bytes;
   node.store_buffers = store.buffer_bytes;
   node.writes_stopped = store.writes_stopped ? 1 : 0;

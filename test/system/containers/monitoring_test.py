@@ -30,6 +30,7 @@ CASES = {
     "NaruCertificateExpires": {
         "naru_certificate_expiry_timestamp_seconds": ("1123200x30", "1296000x30")},
     "NaruDiskFilling": {"naru_disk_used_percent": ("75x30", "60x30")},
+    "NaruDiskFullSoon": {"naru_disk_full_in_seconds": ("7200x30", "600000x30")},
     "NaruDiskFull": {'naru_disk_room{work="streams"}': ("0x30", "1x30"),
                      'naru_disk_room{work="sessions"}': ("1x30", "1x30")},
     "NaruMemoryLimit": {"naru_memory_high": ("1x30", "0x30")},

@@ -51,6 +51,13 @@ def test_a_growing_queue_gets_a_warning_before_anything_is_rejected(small, dial)
             assert sleepers.publish(node, os.urandom(200_000)) == 0
         return [each for each in node.status()["warnings"] if "the disk of" in each]
 
+    def metric_after_more():
+        warnings_after_more()
+        return re.findall(r"^naru_disk_full_in_seconds (\d+)$", naru(node, "metrics"), re.MULTILINE)
+
+    assert "naru_disk_full_in_seconds" not in naru(node, "metrics")
+    [seconds] = wait_until(metric_after_more, 90, "the metric")
+    assert int(seconds) > 0
     [warning] = wait_until(warnings_after_more, 90, "the warning")
     assert "no space for streams in about" in warning
     assert "`naru clients forget old-dashboard`" in warning

@@ -123,6 +123,7 @@ Scrape sample_scrape() {
   scrape.node.connections = 7;
   scrape.counters.dropped_slow = 3;
   scrape.commands.running = 2;
+  scrape.disk_forecast = DiskForecastStats{3600};
   scrape.bridges = {{{{"bridge", "up"}}, {1, 2, 3, 4, 5}}};
   scrape.certificates = {{{{"used_by", "listener 8883"}, {"option", "certfile"}}, {9}}};
   scrape.rules = {{{{"rule", "report"}}, {9, 7, 1}}};
