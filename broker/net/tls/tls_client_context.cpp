@@ -35,7 +35,6 @@ bool TlsContext::set_up_client(const TlsClientSettings& settings, std::vector<Tl
   SSL_CTX_set_mode(context_, SSL_MODE_RELEASE_BUFFERS);
   SSL_CTX_set_verify(context_, SSL_VERIFY_PEER, nullptr);
   SSL_CTX_set_default_passwd_cb(context_, [](char*, int, int, void*) { return -1; });
-  if (settings.system_trust) SSL_CTX_set_default_verify_paths(context_);
   if (!settings.alpn.empty()) {
     const std::string wire = wire_form(settings.alpn);
     SSL_CTX_set_alpn_protos(context_, reinterpret_cast<const unsigned char*>(wire.data()),
@@ -50,10 +49,9 @@ bool TlsContext::set_up_client(const TlsClientSettings& settings, std::vector<Tl
   shared.ciphers = settings.ciphers;
   shared.ciphersuites = settings.ciphersuites;
   if (!settings.certfile.empty()) load_identity(shared, faults);
-  if (!settings.certfile.empty() && faults.empty()) {
-    terms_ = terms_of_bridge(context_, settings.certfile);
-  }
   load_trust(shared, faults);
+  if (faults.empty()) terms_ = terms_of_bridge(context_, shared);
+  if (settings.system_trust) SSL_CTX_set_default_verify_paths(context_);
   set_ciphers(shared, faults);
   return faults.empty();
 }

@@ -37,6 +37,7 @@ constexpr auto kinds = std::to_array<KindRow>({
     {"crlfile",  "there is no CRL of ",              "certificates of that CA are rejected",  "add it and reload"},
     {"bridge_certfile", "the certificate of ",               "the remote broker rejects it",                       anew},
     {"bridge_certfile", "the CA certificate of ", "the remote broker rejects the certificate that it signed", anew},
+    {"bridge_cafile", "the CA ", "the bridge rejects a remote broker whose certificate it signed", "replace or remove it and reload"},
 });
 // clang-format on
 
@@ -79,6 +80,17 @@ void add_identity(TlsTerms& terms, SSL_CTX* context, const std::string& file, Ki
     const bool is_root =
         X509_NAME_cmp(X509_get_subject_name(each), X509_get_issuer_name(each)) == 0;
     if (!is_root) terms.push_back(term_of(chain_kind, file, each));
+  }
+}
+
+// A bundle of public CAs always has some that expire, and its vendor replaces them.
+void add_bridge_authorities(TlsTerms& terms, SSL_CTX* context, const std::string& file) {
+  constexpr int authorities_max = 10;
+  STACK_OF(X509_OBJECT)* const all = X509_STORE_get0_objects(SSL_CTX_get_cert_store(context));
+  if (sk_X509_OBJECT_num(all) > authorities_max) return;
+  for (int i = 0; i < sk_X509_OBJECT_num(all); ++i) {
+    const X509* const authority = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(all, i));
+    if (authority != nullptr) terms.push_back(term_of(Kind::bridge_authority, file, authority));
   }
 }
 
@@ -141,9 +153,10 @@ TlsTerms terms_of(SSL_CTX* context, const TlsSettings& settings) {
   return terms;
 }
 
-TlsTerms terms_of_bridge(SSL_CTX* context, const std::string& certfile) {
+TlsTerms terms_of_bridge(SSL_CTX* context, const TlsSettings& settings) {
   TlsTerms terms;
-  add_identity(terms, context, certfile, Kind::bridge_certificate, Kind::bridge_chain);
+  add_identity(terms, context, settings.certfile, Kind::bridge_certificate, Kind::bridge_chain);
+  add_bridge_authorities(terms, context, settings.cafile);
   return terms;
 }
 
@@ -170,8 +183,9 @@ std::vector<TlsConcern> concerns_of(const TlsTerms& terms, WallMillis now) {
     if (state.empty() || is_replaced(term, terms, now)) continue;
     const KindRow& row = row_of(term.kind);
     const std::string key = row.key;
+    const bool is_invalid = term.from > now || term.until <= now;
     concerns.push_back({key, key + ' ' + term.file + ": " + row.what + term.name + state,
-                        term.from > now || term.until <= now});
+                        is_invalid && term.kind != Kind::bridge_authority});
   }
   return concerns;
 }

@@ -29,6 +29,7 @@ struct TlsTerm {
     no_list,             // There should be one.
     bridge_certificate,  // With which a bridge calls.
     bridge_chain,
+    bridge_authority,  // Verifies the remote broker.
   };
   static constexpr WallMillis no_end = std::numeric_limits<WallMillis>::max();
 
@@ -41,8 +42,8 @@ using TlsTerms = std::vector<TlsTerm>;
 
 // Of what has been loaded into a server's context.
 TlsTerms terms_of(SSL_CTX* context, const TlsSettings& settings);
-// Of a bridge's: what the remote broker looks at.
-TlsTerms terms_of_bridge(SSL_CTX* context, const std::string& certfile);
+// The same for a bridge. Call it before the system's CAs are loaded into the context.
+TlsTerms terms_of_bridge(SSL_CTX* context, const TlsSettings& settings);
 
 // Returns the time at which a client's verified chain stops being valid: the earliest expiry of its
 // certificates and of the CRL in `terms` that covers the client. Returns no_end for a null chain.
@@ -50,9 +51,11 @@ WallMillis verified_until(const STACK_OF(X509) * chain, const TlsTerms& terms, W
 
 // What an operator should know, and do something about.
 struct TlsConcern {
-  std::string key;      // Of the configuration.
-  std::string text;     // Key and file, what is wrong since when, what to do.
-  bool is_off = false;  // It does not hold now; else it soon will not, or there is none.
+  std::string key;   // Of the configuration.
+  std::string text;  // Key and file, what is wrong since when, what to do.
+  // Set if it is not valid now; clear if it expires soon or is missing. Never set for a bridge's
+  // CA: the remote broker needs only one in the file, and a bridge reports a failed handshake.
+  bool is_off = false;
 };
 // Nothing is said of what another one replaces: of the same kind and name, and holding longer.
 std::vector<TlsConcern> concerns_of(const TlsTerms& terms, WallMillis now);

@@ -160,7 +160,8 @@ def test_a_bridge_connects_with_its_new_certificate(start_broker, authority, tmp
 
     wait_until(lambda: user() == "old", 30, "the bridge")
     assert warnings(here, "bridge up: bridge_certfile")
-    assert list(expiries(here)) == ['{used_by="bridge up",option="bridge_certfile"}']
+    assert list(expiries(here)) == ['{used_by="bridge up",option="bridge_certfile"}',
+                                    '{used_by="bridge up",option="bridge_cafile"}']
     relink(tmp_path, issue(authority, "new"))
     if reloads:
         naru(here, "config", "reload")
@@ -169,3 +170,28 @@ def test_a_bridge_connects_with_its_new_certificate(start_broker, authority, tmp
     assert not here.status()["warnings"] and user() == "old"
     naru(there, "clients", "kick", "b1")
     wait_until(lambda: user() == "new", 30, "the new certificate")
+
+
+def test_the_expiry_of_a_bridges_ca_is_a_warning(start_broker, authority, tmp_path):
+    server = issue(authority, "server")
+    there = start_broker(f"listener auto 127.0.0.1\ncertfile {server[0]}\nkeyfile {server[1]}")
+    cafile = tmp_path / "trusted.crt"
+
+    def trust(*files):
+        cafile.write_text("".join(pathlib.Path(each).read_text() for each in files))
+
+    ending = issue(authority, "ending", (0, 13 * DAY))[0]
+    ended = issue(authority, "ended", (-2 * DAY, -DAY))[0]
+    trust(authority.crt, ending, ended)
+    here = start_broker(sections=f"connection up\naddress 127.0.0.1:{there.port}\ntopic a out\n"
+                                 f"bridge_cafile {cafile}\nbridge_tls_use_os_certs true")
+    wait_until(lambda: here.status()["bridges"][0]["connected"], 30, "the bridge")
+    assert warnings(here, f"bridge up: bridge_cafile {cafile}: the CA CN=ending expires at")
+    assert warnings(here, "the CA CN=ended expired at") and here.status()["health"] == "green"
+    assert list(expiries(here)) == ['{used_by="bridge up",option="bridge_cafile"}']
+    trust(authority.crt)
+    wait_until(lambda: not here.status()["warnings"], 30, "the renewal")
+
+    trust(authority.crt, ended, *(issue(authority, f"public{n}")[0] for n in range(9)))
+    wait_until(lambda: not expiries(here), 30, "the bundle")
+    assert not here.status()["warnings"]
