@@ -40,9 +40,8 @@ std::string problem_of(const SinkFacts& sink) {
                      std::to_string(sink.since.count()) + " s, " +
                      std::to_string(sink.lag.records) + " records pending: " + sink.last_error;
   if (!sink.retention_in) return text;
-  text += "; the retention of stream " + sink.stream;
-  if (*sink.retention_in == Seconds{0}) return text + " has reached the sink's oldest record";
-  return text + " reaches the sink's oldest record in about " + rough_duration(*sink.retention_in);
+  return text + "; the retention of stream " + sink.stream +
+         describe_retention_in(*sink.retention_in);
 }
 
 }  // namespace naru::broker

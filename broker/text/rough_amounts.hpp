@@ -21,6 +21,12 @@ inline std::string rough_duration(std::chrono::seconds time) {
   return std::to_string(seconds / day) + " days";
 }
 
+// Completes "the retention of stream NAME". `left` is 0 once the record is due for deletion.
+inline std::string describe_retention_in(std::chrono::seconds left) {
+  if (left.count() == 0) return " has reached the sink's oldest record";
+  return " reaches the sink's oldest record in about " + rough_duration(left);
+}
+
 // Returns "900 KiB", "55 MiB" or "12 GiB", rounded up.
 inline std::string rough_size(std::uint64_t bytes) {
   constexpr std::uint64_t kib = 1024, mib = kib * kib, gib = kib * mib;

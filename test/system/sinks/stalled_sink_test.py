@@ -4,7 +4,8 @@ import re
 import signal
 import threading
 
-from cluster_actions import await_problem
+from cluster_actions import await_problem, naru
+from http_api import run_naru
 from kafka_checks import await_drained, sink
 from narud_server import let_pass, wait_until
 from scripted_http import Response
@@ -36,6 +37,21 @@ def test_a_stalled_sink_says_when_retention_reaches_it(scripted, start_broker):
     server.script = lambda _: Response()
     await_drained(broker)
     assert "retention_in_s" not in sink(broker)
+
+
+def test_naru_sinks_says_when_retention_reaches_a_paused_sink(scripted, start_broker):
+    server = scripted(lambda _: Response())
+    stream = STREAM.replace("stream reports", "stream reports\nretention 10h")
+    broker = start_broker("", sections("http", f"url {server.url}", stream))
+    name = sink(broker)["name"]
+    naru(broker, "sinks", "pause", name)
+    assert run_naru(broker, "sinks").stderr == ""
+    send_reports(broker, range(3), topic="report/{}")
+    assert wait_until(lambda: run_naru(broker, "sinks").stderr) == (
+        f"naru: sink {name} is paused; the retention of stream reports reaches the sink's oldest "
+        "record in about 9 h\n")
+    assert len(naru(broker, "sinks").splitlines()) == 1
+    assert run_naru(broker, "sinks", "--json").stderr == ""
 
 
 def test_a_loss_is_counted_at_once_and_only_once(scripted, start_broker):

@@ -1,9 +1,11 @@
 // tools/naru/admin/sinks_command.cpp: `naru sinks` and `naru sources`, how far records have
 // come on their way elsewhere, and here.
+#include <algorithm>
 #include <memory>
 
 #include <CLI/CLI.hpp>
 
+#include "broker/text/rough_amounts.hpp"
 #include "tools/naru/admin/sink_rewind_command.hpp"
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
@@ -19,19 +21,33 @@ std::string duration_cell(const Json& sink, std::string_view member) {
   return format_duration(Seconds{find_member(sink, member).get<std::int64_t>()});
 }
 
+// On stderr, because scripts count the rows and columns of the table.
+void warn_of_retention(const Json& sink) {
+  if (!sink.contains("retention_in_s")) return;
+  const Seconds left{sink.at("retention_in_s").get<std::int64_t>()};
+  print_error("sink " + member_cell(sink, "name") + " is " + member_cell(sink, "state") +
+              "; the retention of stream " + member_cell(sink, "from") +
+              naru::broker::describe_retention_in(left));
+}
+
 Outcome list_sinks(ControlClient& broker, bool json) {
-  return print_list_in(broker.get("/v1/sinks"), "sinks",
-                       {{"NAME", "name"},
-                        {"FROM", "from"},
-                        {"STATE", "state"},
-                        {"SINCE", "since_s", duration_cell},
-                        {"LAG", "lag"},
-                        {"OLDEST", "lag_s", duration_cell},
-                        {"DELIVERED", "delivered"},
-                        {"DEAD LETTERS", "dead_letters"},
-                        {"LOST", "lost"},
-                        {"LAST ERROR", "last_error"}},
-                       json);
+  const auto answer = broker.get("/v1/sinks");
+  if (!answer) return answer.error();
+  const Json sinks = find_member(*answer, "sinks");
+  print_list(sinks,
+             {{"NAME", "name"},
+              {"FROM", "from"},
+              {"STATE", "state"},
+              {"SINCE", "since_s", duration_cell},
+              {"LAG", "lag"},
+              {"OLDEST", "lag_s", duration_cell},
+              {"DELIVERED", "delivered"},
+              {"DEAD LETTERS", "dead_letters"},
+              {"LOST", "lost"},
+              {"LAST ERROR", "last_error"}},
+             json);
+  if (!json) std::for_each(sinks.begin(), sinks.end(), warn_of_retention);
+  return ExitCode::done;
 }
 
 Outcome run_sources(ControlClient& broker, bool json) {
