@@ -2,6 +2,7 @@
 #include "broker/api/streams/disk_users.hpp"
 
 #include <algorithm>
+#include <array>
 
 #include <nlohmann/json.hpp>
 
@@ -10,7 +11,6 @@
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/rough_amounts.hpp"
-#include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {
 
@@ -22,41 +22,44 @@ struct DiskSurvey {
 namespace {
 
 constexpr std::size_t disk_users_max = 10;
+// The API's names, in the order of DiskUserKind.
+constexpr std::array<std::string_view, 3> disk_user_kinds{"stream", "offline_session",
+                                                          "other_queues"};
 
-void survey_lane(const LaneState& lane, DiskSurvey& survey) {
+// A kind that only a later release has is described as other queues.
+DiskUserKind parse_disk_user_kind(std::string_view name) {
+  const auto* const found = std::ranges::find(disk_user_kinds, name);
+  if (found == disk_user_kinds.end()) return DiskUserKind::other_queues;
+  return static_cast<DiskUserKind>(found - disk_user_kinds.begin());
+}
+
+// Returns the number of clients in the lane.
+std::size_t survey_lane(const LaneState& lane, DiskSurvey& survey) {
   for (const auto& [name, stream] : lane.streams()) survey.streams[name] += stream.bytes();
   DiskUsers& sessions = survey.sessions;
+  std::size_t clients = 0;
   for (const auto& [client_id, client] : lane.clients()) {
-    ++sessions.clients;
+    ++clients;
     if (!client.session) continue;
     const std::uint64_t bytes = client.session->queue.bytes();
     sessions.bytes += bytes;
     if (bytes == 0 || client.row.connected || client.session->group) continue;
     if (sessions.largest.size() == disk_users_max && bytes <= sessions.largest.back().bytes)
       continue;
-    sessions.largest.push_back({"offline_session", Bytes{client_id}, bytes});
+    sessions.largest.push_back({DiskUserKind::offline_session, Bytes{client_id}, bytes});
     sessions.keep_largest();
   }
-}
-
-// Returns the lane to continue with.
-std::size_t survey_lanes(ShardCore& core, std::size_t first, DiskSurvey& survey) {
-  const std::uint64_t clients_max = survey.sessions.clients + entries_a_step;
-  std::size_t next = first;
-  for (; next < cluster::lane_count && survey.sessions.clients < clients_max; ++next) {
-    const auto lane = static_cast<LaneId>(next);
-    if (core.lanes().leads(lane)) survey_lane(core.lanes().lane(lane), survey);
-  }
-  return next;
+  sessions.clients += clients;
+  return clients;
 }
 
 DiskUsers users_in(const DiskSurvey& survey) {
   DiskUsers users = survey.sessions;
   std::uint64_t unnamed = users.bytes;
   for (const DiskUsers::User& each : users.largest) unnamed -= each.bytes;
-  users.add({"other_queues", {}, unnamed});
+  users.add({DiskUserKind::other_queues, {}, unnamed});
   for (const auto& [name, bytes] : survey.streams) {
-    users.add({"stream", name, bytes});
+    users.add({DiskUserKind::stream, name, bytes});
     users.bytes += bytes;
   }
   return users;
@@ -67,8 +70,8 @@ void add_users_of_node(DiskUsers& users, BytesView body) {
   const Json store = parse_json(body).value_or(Json{});
   if (!store.contains("largest_users")) return;
   for (const Json& each : store.at("largest_users"))
-    users.add(
-        {each.value("kind", ""), each.value("name", ""), each.value("bytes", std::uint64_t{0})});
+    users.add({parse_disk_user_kind(each.value("kind", "")), each.value("name", ""),
+               each.value("bytes", std::uint64_t{0})});
 }
 
 // A client chooses its id, and an operator pastes the command into a shell.
@@ -89,8 +92,9 @@ std::string describe_offline_session(const Bytes& id, const std::string& size) {
 
 std::string describe_disk_user(const DiskUsers::User& user) {
   const std::string size = rough_size(user.bytes);
-  if (user.kind == "offline_session") return describe_offline_session(user.name, size);
-  return (user.kind == "stream" ? "stream " + user.name : "other queues") + " (" + size + ")";
+  if (user.kind == DiskUserKind::offline_session) return describe_offline_session(user.name, size);
+  return (user.kind == DiskUserKind::stream ? "stream " + user.name : "other queues") + " (" +
+         size + ")";
 }
 
 }  // namespace
@@ -113,15 +117,9 @@ void DiskUsers::keep_largest() {
 
 awaitable<DiskUsers> find_disk_users(Control* control, bool asks_others) {
   const auto survey = std::make_shared<DiskSurvey>();
-  for (std::uint16_t shard = 0; shard < control->shards(); ++shard) {
-    for (std::size_t next = 0; next < cluster::lane_count;) {
-      Question<std::size_t> question = [next, survey](ShardCore& core) {
-        return survey_lanes(core, next, *survey);
-      };
-      auto asking = ask(control, shard, std::move(question));
-      next = co_await std::move(asking);
-    }
-  }
+  LaneVisitor visit = [survey](const LaneState& lane) { return survey_lane(lane, *survey); };
+  auto visiting = visit_led_lanes(control, std::move(visit));
+  co_await std::move(visiting);
   DiskUsers users = users_in(*survey);
   if (asks_others) {
     auto asking = ask_others(control, "/v1/store");
@@ -135,7 +133,9 @@ awaitable<DiskUsers> find_disk_users(Control* control, bool asks_others) {
 Json disk_users_json(const DiskUsers& users) {
   Json list = Json::array();
   for (const DiskUsers::User& user : users.largest)
-    list.push_back({{"kind", user.kind}, {"name", user.name}, {"bytes", user.bytes}});
+    list.push_back({{"kind", disk_user_kinds.at(static_cast<std::size_t>(user.kind))},
+                    {"name", user.name},
+                    {"bytes", user.bytes}});
   return list;
 }
 

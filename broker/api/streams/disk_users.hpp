@@ -2,7 +2,7 @@
 //
 // DiskUsers names the streams and offline sessions that hold the most data.
 //
-// Coroutines on shard 0. The counting runs on each shard, in steps as for a LaneTally.
+// Coroutines on shard 0. The counting runs on each shard, through visit_led_lanes().
 #pragma once
 
 #include <string>
@@ -13,10 +13,12 @@
 
 namespace naru::broker {
 
+enum class DiskUserKind : std::uint8_t { stream, offline_session, other_queues };
+
 struct DiskUsers {
   struct User {
-    std::string kind;  // "stream", "offline_session", or "other_queues" without a name.
-    Bytes name;
+    DiskUserKind kind = DiskUserKind::stream;
+    Bytes name;               // Empty for other_queues.
     std::uint64_t bytes = 0;  // Before compression.
   };
 

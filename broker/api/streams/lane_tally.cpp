@@ -65,17 +65,13 @@ void count_streams(StreamTotalsByName& totals, const LaneState& lane) {
   }
 }
 
-// Counts lanes from `first` on; says which lane comes next, lane_count when none is left.
-std::size_t count_lanes(ShardCore& core, std::size_t first, LaneTally& tally) {
+// Visits lanes from `first` on. Returns the lane to continue with, or lane_count.
+std::size_t visit_step(ShardCore& core, std::size_t first, const LaneVisitor& visit) {
   std::size_t entries = 0;
   std::size_t id = first;
   for (; id < cluster::lane_count && entries < entries_a_step; ++id) {
-    if (!core.lanes().leads(static_cast<LaneId>(id))) continue;
-    const LaneState& lane = core.lanes().lane(static_cast<LaneId>(id));
-    count_sessions(tally.sessions, lane);
-    count_commands(tally, lane.ledger());
-    count_streams(tally.streams, lane);
-    entries += lane.devices().devices().size() + lane.ledger().open() + lane.ledger().ended();
+    const auto lane = static_cast<LaneId>(id);
+    if (core.lanes().leads(lane)) entries += visit(core.lanes().lane(lane));
   }
   return id;
 }
@@ -84,17 +80,28 @@ std::size_t count_lanes(ShardCore& core, std::size_t first, LaneTally& tally) {
 
 std::span<const MetricRow<CommandTally>> command_rows() { return command_table; }
 
-awaitable<LaneTally> tally_lanes(Control* control) {
-  const auto total = std::make_shared<LaneTally>();
+awaitable<void> visit_led_lanes(Control* control, LaneVisitor visit) {
   for (std::uint16_t shard = 0; shard < control->shards(); ++shard) {
     for (std::size_t next = 0; next < cluster::lane_count;) {
-      Question<std::size_t> question = [next, total](ShardCore& core) {
-        return count_lanes(core, next, *total);
+      Question<std::size_t> question = [next, visit](ShardCore& core) {
+        return visit_step(core, next, visit);
       };
       auto asking = ask(control, shard, std::move(question));
       next = co_await std::move(asking);
     }
   }
+}
+
+awaitable<LaneTally> tally_lanes(Control* control) {
+  const auto total = std::make_shared<LaneTally>();
+  LaneVisitor count = [total](const LaneState& lane) {
+    count_sessions(total->sessions, lane);
+    count_commands(*total, lane.ledger());
+    count_streams(total->streams, lane);
+    return lane.devices().devices().size() + lane.ledger().open() + lane.ledger().ended();
+  };
+  auto visiting = visit_led_lanes(control, std::move(count));
+  co_await std::move(visiting);
   co_return std::move(*total);
 }
 

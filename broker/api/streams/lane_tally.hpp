@@ -18,6 +18,8 @@
 
 namespace naru::broker {
 
+class LaneState;
+
 inline constexpr std::size_t entries_a_step = 4096;
 
 struct SessionTally {
@@ -39,6 +41,12 @@ struct LaneTally {
   std::uint64_t commands_open = 0, commands_ended = 0;
   StreamTotalsByName streams;
 };
+
+// Returns the number of entries that it has examined, which counts towards entries_a_step.
+using LaneVisitor = std::function<std::size_t(const LaneState&)>;
+// Calls `visit` for each lane that this node leads, on the lane's shard, and one lane at a time.
+// The visitor must own what it writes to, because it can outlive the caller.
+awaitable<void> visit_led_lanes(Control* control, LaneVisitor visit);
 
 awaitable<LaneTally> tally_lanes(Control* control);
 
