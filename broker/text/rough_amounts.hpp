@@ -27,12 +27,4 @@ inline std::string describe_retention_in(std::chrono::seconds left) {
   return " reaches the sink's oldest record in about " + rough_duration(left);
 }
 
-// Returns "900 KiB", "55 MiB" or "12 GiB", rounded up.
-inline std::string rough_size(std::uint64_t bytes) {
-  constexpr std::uint64_t kib = 1024, mib = kib * kib, gib = kib * mib;
-  if (bytes < 10 * mib) return std::to_string((bytes + kib - 1) / kib) + " KiB";
-  if (bytes < 10 * gib) return std::to_string((bytes + mib - 1) / mib) + " MiB";
-  return std::to_string((bytes + gib - 1) / gib) + " GiB";
-}
-
 }  // namespace naru::broker

@@ -10,7 +10,7 @@
 #include "broker/api/streams/lane_tally.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/ascii_case.hpp"
-#include "broker/text/rough_amounts.hpp"
+#include "broker/text/format_size.hpp"
 
 namespace naru::broker {
 
@@ -91,7 +91,7 @@ std::string describe_offline_session(const Bytes& id, const std::string& size) {
 }
 
 std::string describe_disk_user(const DiskUsers::User& user) {
-  const std::string size = rough_size(user.bytes);
+  const std::string size = format_size(user.bytes, SizeStyle::estimated);
   if (user.kind == DiskUserKind::offline_session) return describe_offline_session(user.name, size);
   return (user.kind == DiskUserKind::stream ? "stream " + user.name : "other queues") + " (" +
          size + ")";

@@ -7,6 +7,7 @@
 
 #include <boost/asio/co_spawn.hpp>
 
+#include "broker/text/format_size.hpp"
 #include "broker/text/rough_amounts.hpp"
 #include "storage/base/log.hpp"
 
@@ -76,7 +77,8 @@ std::string DiskOutlook::describe_users() const {
   const std::lock_guard lock{mutex_};
   if (store_bytes_ == 0) return {};
   const std::string users = describe_disk_users(users_);
-  return "; the store takes " + rough_size(store_bytes_) + (users.empty() ? "" : "; ") + users;
+  return "; the store takes " + format_size(store_bytes_, SizeStyle::estimated) +
+         (users.empty() ? "" : "; ") + users;
 }
 
 std::string DiskOutlook::warning() const {

@@ -8,6 +8,7 @@
 #include <map>
 #include <string_view>
 
+#include "broker/text/format_size.hpp"
 #include "storage/base/behaviour.hpp"
 #include "tools/naru/admin/usage_text.hpp"
 #include "tools/naru/cli/member_labels.hpp"
@@ -193,7 +194,7 @@ std::string summarize_stream(const Json& stream) {
   if (read_status_count(stream, "records") == 0) return "empty";
   std::string text =
       list_nonzero(stream, {{"records", "records", "record"}, {"keys", "keys", "key"}});
-  append_status_item(text, format_status_bytes(read_status_count(stream, "bytes")));
+  append_status_item(text, broker::format_size(read_status_count(stream, "bytes")));
   return text;
 }
 

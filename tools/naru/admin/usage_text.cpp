@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdio>
 
+#include "broker/text/format_size.hpp"
 #include "tools/naru/cli/member_labels.hpp"
 
 namespace naru::tools {
@@ -16,7 +17,7 @@ struct UsageCells {
 UsageCells format_usage(const Json& usage) {
   const std::uint64_t sync_us = usage.value("sync_us_p99", std::uint64_t{0});
   return {member_cell(usage, "disk_percent") + " %",
-          format_status_bytes(usage.value("memory_bytes", std::uint64_t{0})),
+          broker::format_size(usage.value("memory_bytes", std::uint64_t{0})),
           member_cell(usage, "cpu_percent") + " %", member_cell(usage, "connections"),
           sync_us == 0 ? "-" : format_one_decimal(static_cast<double>(sync_us) / 1'000) + " ms"};
 }
@@ -27,15 +28,6 @@ std::string format_one_decimal(double value) {
   std::array<char, 32> text{};
   std::snprintf(text.data(), text.size(), "%.1f", value);
   return text.data();
-}
-
-std::string format_status_bytes(std::uint64_t bytes) {
-  if (bytes < 1024) return std::to_string(bytes) + " B";
-  constexpr std::array<std::string_view, 4> units = {" KiB", " MiB", " GiB", " TiB"};
-  double value = static_cast<double>(bytes) / 1024;
-  std::size_t unit = 0;
-  for (; value >= 1024 && unit + 1 < units.size(); ++unit) value /= 1024;
-  return format_one_decimal(value).append(units[unit]);
 }
 
 std::string usage_text(const Json& node) {

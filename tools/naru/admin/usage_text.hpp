@@ -12,8 +12,6 @@
 
 namespace naru::tools {
 
-// Returns "512 B" or "1.5 MiB".
-std::string format_status_bytes(std::uint64_t bytes);
 std::string format_one_decimal(double value);
 
 // `node` is a status, or an entry of the list of nodes.
