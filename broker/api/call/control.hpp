@@ -90,10 +90,9 @@ class Control {
   // Returns true if a password file or a definition has this MQTT user.
   virtual bool has_user(BytesView /*name*/) const { return false; }
   virtual NodeFacts facts() const = 0;
-  // Returns the problems that the other members cannot see by themselves.
-  virtual std::vector<std::string> own_problems() const { return {}; }
-  // The same for what an operator has chosen or cannot undo, which leaves the node green.
-  virtual std::vector<std::string> own_warnings() const { return {}; }
+  // Returns what an operator has chosen or cannot undo on this node, which leaves it green. The
+  // argument is the result of facts().
+  virtual std::vector<std::string> own_warnings(const NodeFacts&) const { return {}; }
   // The operator vouches for the system clock.
   virtual void accept_clock() {}
   virtual bool has_synchronized_clock() const { return false; }

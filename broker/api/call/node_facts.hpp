@@ -63,6 +63,8 @@ struct NodeFacts {
   std::uint64_t uptime_s = 0;
   StoreMillis store_time = 0;
   std::vector<std::string> problems;  // One sentence each; the node is green when there is none.
+  std::vector<std::string> own_problems;  // Those that the other members cannot see by themselves.
+  std::vector<std::string> certificate_warnings;
   std::vector<Listener> listeners;
   std::vector<Stream> streams;  // As configured, in that order.
   std::vector<storage::RuleSwitch> rule_switches;

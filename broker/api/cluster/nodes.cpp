@@ -120,7 +120,8 @@ Answer list_lanes(Call call) {
 Answer list_nodes(Call call) {
   std::vector<MemberFacts> members = call.control->members();
   const auto self = std::ranges::find(members, "self", &MemberFacts::state);
-  if (self != members.end()) self->details.usage = call.control->facts().usage;
+  const NodeFacts facts = call.control->facts();
+  if (self != members.end()) self->details.usage = facts.usage;
   const std::optional<ReplicationStatus> status = call.control->replication();
   Json json = nodes_json(members, status && status->is_starting);
   if (!json["nodes"].empty()) {
@@ -131,8 +132,8 @@ Answer list_nodes(Call call) {
     json["behaviour"] = name_of(call.control->behaviour());
     if (const auto option = call.control->behaviour_option())
       json["behaviour_option"] = name_of(*option);
-    json["own_problems"] = call.control->own_problems();
-    json["own_warnings"] = call.control->own_warnings();
+    json["own_problems"] = facts.own_problems;
+    json["own_warnings"] = call.control->own_warnings(facts);
     json["cluster"] = cluster_json(*call.control);
   }
   if (!status) co_return reply(json);

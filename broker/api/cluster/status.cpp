@@ -106,8 +106,8 @@ Json status_json(const NodeFacts& facts, std::uint16_t shards, const Scrape& tot
 }
 
 // A warning that this node has too, such as a paused sink, is listed once.
-std::vector<std::string> cluster_warnings(const Control& control) {
-  std::vector<std::string> warnings = control.own_warnings();
+std::vector<std::string> cluster_warnings(const Control& control, const NodeFacts& facts) {
+  std::vector<std::string> warnings = control.own_warnings(facts);
   for (const MemberFacts& member : control.members()) {
     for (const std::string& each : member.details.warnings) {
       if (std::ranges::count(warnings, each) == 0)
@@ -128,7 +128,7 @@ Answer get_status(Call call) {
   Json status = status_json(facts, call.control->shards(), total, lanes);
   auto bridging = bridges_json(call.control, facts.bridges);
   Json bridges = co_await std::move(bridging);
-  status["warnings"] = cluster_warnings(*call.control);
+  status["warnings"] = cluster_warnings(*call.control, facts);
   status["format_version"] = call.control->format().version;
   status["behaviour"] = name_of(call.control->behaviour());
   if (call.control->lanes() != nullptr) status["cluster"] = cluster_json(*call.control);

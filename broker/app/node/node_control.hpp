@@ -52,8 +52,9 @@ class NodeControl final : public Control {
   }
   std::shared_ptr<const AlertCatalog> alerts() const override { return reloader_.alerts(); }
   NodeFacts facts() const override { return node_.gather(); }
-  std::vector<std::string> own_problems() const override { return node_.own_problems(); }
-  std::vector<std::string> own_warnings() const override { return node_.own_warnings(); }
+  std::vector<std::string> own_warnings(const NodeFacts& facts) const override {
+    return node_.own_warnings(facts);
+  }
   void accept_clock() override { node_.clock.accept(); }
   bool has_synchronized_clock() const override { return is_clock_synchronised(); }
   FormatFacts format() const override { return node_.membership.format->facts(); }

@@ -81,11 +81,8 @@ std::vector<SinkFacts> gather_sinks(const NodeStatus& node) {
   return sinks;
 }
 
-CertificateStatus certificates_of(const NodeStatus& node) {
-  return certificate_status(node.config, node.listeners, node.bridges, node.clock.wall());
-}
-
-std::vector<std::string> gather_own_problems(const NodeStatus& node) {
+std::vector<std::string> gather_own_problems(const NodeStatus& node, const NodeFacts& facts,
+                                             const CertificateStatus& certificates) {
   std::vector<std::string> problems = node.store.problems;
   const auto add = [&](std::vector<std::string> more) {
     for (std::string& each : more) {
@@ -110,9 +107,9 @@ std::vector<std::string> gather_own_problems(const NodeStatus& node) {
   add(node.resources.memory().problems());
   add({DescriptorReserve::of_process().problem()});
   if (!node.membership.has_other_replicas()) add(describe_set_aside(node.store, false));
-  add(certificates_of(node).problems);
-  for (const SinkFacts& each : gather_sinks(node)) add({problem_of(each)});
-  for (const SourceFacts& each : node.sources.facts()) add({problem_of(each)});
+  add(certificates.problems);
+  for (const SinkFacts& each : facts.sinks) add({problem_of(each)});
+  for (const SourceFacts& each : facts.sources) add({problem_of(each)});
   if (const auto status = node.membership.status())
     add({link_problem(*status, node.membership.members())});
   return problems;
@@ -124,8 +121,8 @@ bool awaits_member_names(const NodeStatus& node) {
          are_names_pending(node.membership.members(), node.clock.uptime());
 }
 
-std::vector<std::string> gather_problems(const NodeStatus& node) {
-  std::vector<std::string> problems = gather_own_problems(node);
+std::vector<std::string> gather_problems(const NodeStatus& node, const NodeFacts& facts) {
+  std::vector<std::string> problems = facts.own_problems;
   const auto status = node.membership.status();
   std::ranges::move(member_problems(node.membership.members(), status && status->is_starting),
                     std::back_inserter(problems));
@@ -169,9 +166,7 @@ std::string node_id_text(std::uint64_t node) {
   return text.data();
 }
 
-std::vector<std::string> NodeStatus::own_problems() const { return gather_own_problems(*this); }
-
-std::vector<std::string> NodeStatus::own_warnings() const {
+std::vector<std::string> NodeStatus::own_warnings(const NodeFacts& facts) const {
   std::vector<std::string> warnings = describe_repaired(config);
   if (membership.has_other_replicas())
     std::ranges::move(describe_set_aside(store, true), std::back_inserter(warnings));
@@ -188,14 +183,14 @@ std::vector<std::string> NodeStatus::own_warnings() const {
       warnings.push_back(subject + " has lost " + std::to_string(lost) +
                          " records since the node started: " + cause);
   };
-  for (const SinkFacts& each : sinks.facts()) {
+  for (const SinkFacts& each : facts.sinks) {
     if (each.state == SinkCore::State::paused)
       warnings.push_back("sink " + each.name + " is paused; resume it with `naru sinks resume " +
                          each.name + "`");
     if (!each.damage.empty()) warnings.push_back("sink " + each.name + ": " + each.damage);
     add_loss("sink " + each.name, each.counters.lost, "they were deleted before delivery");
   }
-  for (const SourceFacts& each : sources.facts()) {
+  for (const SourceFacts& each : facts.sources) {
     if (!each.truncation.empty())
       warnings.push_back("source " + each.name + ": " + each.truncation);
     add_loss("source " + each.name, each.counters.lost, "Kafka deleted them before they were read");
@@ -214,7 +209,7 @@ std::vector<std::string> NodeStatus::own_warnings() const {
         "read errors of the store since the node started: " + std::to_string(errors) +
         "; see store_unreadable in the log, and check the disk");
   }
-  std::ranges::move(certificates_of(*this).warnings, std::back_inserter(warnings));
+  std::ranges::copy(facts.certificate_warnings, std::back_inserter(warnings));
   std::ranges::move(reloader.certificate_warnings(), std::back_inserter(warnings));
   std::ranges::copy(flapping_watch.warnings(), std::back_inserter(warnings));
   if (const std::string text = backup_watch.warning(clock.wall()); !text.empty())
@@ -237,14 +232,18 @@ NodeFacts NodeStatus::gather() const {
     facts.streams.push_back({each.name, static_cast<std::uint64_t>(each.retention.count() / 1000),
                              each.retention_bytes});
   }
-  facts.expiries = certificates_of(*this).expiries;
+  const CertificateStatus certificates =
+      certificate_status(config, listeners, bridges, clock.wall());
+  facts.expiries = certificates.expiries;
+  facts.certificate_warnings = certificates.warnings;
   facts.is_backup_overdue = !backup_watch.warning(clock.wall()).empty();
   facts.rule_switches = rules.switches();
   const storage::Committer::Stats stats = threads.committer->stats();
   facts.commits = {stats.commits, stats.units,        stats.bytes,
                    stats.failed,  stats.commit_times, stats.waits};
   facts.commits.stall = stall_problem(*this);
-  facts.problems = gather_problems(*this);
+  facts.own_problems = gather_own_problems(*this, facts, certificates);
+  facts.problems = gather_problems(*this, facts);
   const std::size_t all_filters = routes.size();
   facts.subscriptions = all_filters - std::min(all_filters, rules.filters());
   facts.disk_percent = static_cast<unsigned>(resources.disk().percent());

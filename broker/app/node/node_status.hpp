@@ -31,8 +31,7 @@ std::string node_id_text(std::uint64_t node);
 
 struct NodeStatus {
   NodeFacts gather() const;
-  std::vector<std::string> own_problems() const;  // See Control.
-  std::vector<std::string> own_warnings() const;
+  std::vector<std::string> own_warnings(const NodeFacts& facts) const;  // See Control.
   // Reads the store, so it runs on the reader thread.
   StoreFacts gather_store() const;
 
