@@ -61,6 +61,8 @@ int end_of_parsing(CLI::App& app, const CLI::ParseError& error) {
 // `help COMMAND` says what `COMMAND --help` does, with what else may stand before or behind it.
 void add_help_command(CLI::App& app, Invocation& invocation) {
   CLI::App* command = app.add_subcommand("help", "Show help for a command, as COMMAND --help does");
+  // Like --help, it may be added to any command line.
+  invocation.declare_offline(*command, {.instead = "", .accepts_all = true});
   const auto words = std::make_shared<std::vector<std::string>>();
   command->footer("Example: naru help clients kick");
   command->add_option("command", *words, "Command and subcommand (default: naru itself)")
@@ -126,7 +128,7 @@ int run(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     return end_of_parsing(app, error);
   }
-  const auto settled = settle_global_options(app, invocation.api);
+  const auto settled = settle_global_options(app, invocation);
   const Outcome outcome = settled ? invocation.run() : Outcome{settled.error()};
   const auto written = written_out();
   if (!written) print_error(written.error().text);

@@ -143,6 +143,7 @@ std::string bash_script(const CLI::App& app) {
 
 void add_completion_command(CLI::App& app, Invocation& invocation) {
   CLI::App* command = app.add_subcommand("completion", "Print a shell completion script");
+  invocation.declare_offline(*command, {"prints a shell script"});
   const auto shell = std::make_shared<std::string>();
   command->footer("Example: source <(naru completion bash)");
   command->add_option("shell", *shell, "bash or zsh")

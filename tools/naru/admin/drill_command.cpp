@@ -86,6 +86,7 @@ Outcome run_sim(const Invocation& invocation, const Drill& drill) {
 void add_drill_command(CLI::App& app, Invocation& invocation) {
   CLI::App& drill = add_command_group(app, "drill", "Test how a cluster handles faults",
                                       "drill sim --nodes 100 --minutes 10");
+  invocation.declare_offline(drill, {"simulates its own cluster"});
   const auto wanted = std::make_shared<Drill>();
   CLI::App* sim =
       drill.add_subcommand("sim", "Inject faults into a simulated cluster and check the result");

@@ -92,6 +92,7 @@ Outcome run_passwd(const PasswdOptions& options, bool json) {
 
 void add_passwd_command(CLI::App& app, Invocation& invocation) {
   CLI::App* passwd = app.add_subcommand("passwd", "Set or remove a user's password in a file");
+  invocation.declare_offline(*passwd, uses_files);
   const auto options = std::make_shared<PasswdOptions>();
   passwd->footer(
       "Example: naru passwd /etc/naru/passwords car-0001\n"

@@ -279,6 +279,7 @@ void add_bench_command(CLI::App& app, Invocation& invocation) {
   CLI::App& bench =
       add_command_group(app, "bench", "Measure the broker, and check loss, duplicates and order",
                         "bench fan-in --publishers 1000 --pid \"$(pidof narud)\"");
+  invocation.declare_offline(bench, uses_mqtt);
   leave_h_to_host(bench);
   for (const ScenarioRow& row : scenario_rows) {
     CLI::App* scenario = bench.add_subcommand(row.name, row.help);

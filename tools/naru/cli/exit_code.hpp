@@ -6,9 +6,15 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string>
+#include <string_view>
 
 #include "storage/base/result.hpp"
+
+namespace CLI {
+class App;
+}
 
 namespace naru::tools {
 
@@ -34,10 +40,25 @@ struct ApiOptions {
   bool requires_complete = false;
 };
 
+// Describes a command that does not call the API, and therefore refuses the API's options.
+struct OfflineCommand {
+  std::string_view instead;  // Completes "it ..." in the refusal.
+  // Released scripts give every command --socket. It names this machine, on which the command acts.
+  std::string_view accepted = "--json --socket";
+  bool accepts_all = false;
+};
+inline constexpr OfflineCommand uses_mqtt{
+    "is an MQTT client; name the broker with -h HOST -p PORT"};
+inline constexpr OfflineCommand uses_files{"works on the files of this machine, without a broker"};
+
 struct Invocation {
+  // Call it when adding the command. It also covers the subcommands that have no declaration.
+  void declare_offline(const CLI::App& command, OfflineCommand use) { offline[&command] = use; }
+
   ApiOptions api;
   bool json = false;
   std::function<Outcome()> run;  // Set by the command that was named on the command line.
+  std::map<const CLI::App*, OfflineCommand> offline;
 };
 
 }  // namespace naru::tools

@@ -1,9 +1,6 @@
 // tools/naru/cli/global_options.cpp
 #include "tools/naru/cli/global_options.hpp"
 
-#include <algorithm>
-#include <array>
-
 #include <CLI/CLI.hpp>
 
 #include "tools/naru/cli/api_command.hpp"
@@ -13,48 +10,12 @@
 namespace naru::tools {
 namespace {
 
-// A command that does not call the API, with its subcommands.
-struct OfflineCommand {
-  std::string_view path;
-  std::string_view instead;  // Completes "it ...".
-  // Released scripts give every command --socket. It names this machine, on which the command acts.
-  std::string_view accepted = "--json --socket";
-};
-
-constexpr std::string_view uses_mqtt = "is an MQTT client; name the broker with -h HOST -p PORT";
-constexpr std::string_view uses_files = "works on the files of this machine, without a broker";
-
-// The first match counts.
-constexpr std::array offline_commands{
-    OfflineCommand{"naru pub", uses_mqtt},
-    OfflineCommand{"naru sub", uses_mqtt},
-    OfflineCommand{"naru fleet", uses_mqtt},
-    OfflineCommand{"naru bench", uses_mqtt},
-    OfflineCommand{"naru rule test", uses_files},
-    OfflineCommand{"naru ca init", uses_files},
-    OfflineCommand{"naru passwd", uses_files},
-    OfflineCommand{"naru config check", uses_files},
-    OfflineCommand{"naru config dump", uses_files},
-    OfflineCommand{"naru config reference", "describes this program, without a broker"},
-    OfflineCommand{"naru store restore", uses_files},
-    OfflineCommand{"naru store dump", uses_files},
-    OfflineCommand{"naru store check", uses_files},
-    OfflineCommand{"naru store repair", uses_files},
-    OfflineCommand{"naru cluster restore", uses_files},
-    OfflineCommand{"naru import", uses_files},
-    OfflineCommand{"naru context set", "only saves an address",
-                   "--json --socket --url --token --api-cafile"},
-    OfflineCommand{"naru context", uses_files},
-    OfflineCommand{"naru drill", "simulates its own cluster"},
-    OfflineCommand{"naru demo", "starts its own broker and prints text", "--socket"},
-    OfflineCommand{"naru completion", "prints a shell script"},
-};
-
-const OfflineCommand* find_offline_command(const std::string& path) {
-  const auto* const found = std::ranges::find_if(offline_commands, [&](const OfflineCommand& each) {
-    return (path + " ").starts_with(std::string{each.path} + " ");
-  });
-  return found == offline_commands.end() ? nullptr : found;
+const OfflineCommand* find_offline_command(const Invocation& invocation, const CLI::App& command) {
+  for (const CLI::App* each = &command; each != nullptr; each = each->get_parent()) {
+    const auto found = invocation.offline.find(each);
+    if (found != invocation.offline.end()) return &found->second;
+  }
+  return nullptr;
 }
 
 Result<void> refuse_ignored_options(const CLI::App& app, const std::string& path,
@@ -104,13 +65,12 @@ void add_global_options(CLI::App& app, Invocation& invocation) {
   app.add_flag("--json", invocation.json, "Print JSON: one value, or one per line");
 }
 
-Result<void> settle_global_options(CLI::App& app, ApiOptions& api) {
+Result<void> settle_global_options(CLI::App& app, Invocation& invocation) {
   const CLI::App& command = last_named(app);
-  const std::string path = path_of(command);
-  if (path == "naru help") return {};  // Like --help, it may be added to any command line.
-  const OfflineCommand* const offline = find_offline_command(path);
-  if (offline == nullptr) return apply_context(api);
-  auto checked = refuse_ignored_options(app, path, *offline);
+  const OfflineCommand* const offline = find_offline_command(invocation, command);
+  if (offline == nullptr) return apply_context(invocation.api);
+  if (offline->accepts_all) return {};
+  auto checked = refuse_ignored_options(app, path_of(command), *offline);
   if (checked) warn_of_default_host(command);
   return checked;
 }

@@ -16,7 +16,7 @@ namespace naru::tools {
 void add_global_options(CLI::App& app, Invocation& invocation);
 
 // Call after parsing. Fails for an option that the named command would ignore. If the command calls
-// the API and a context applies, fills `api` from that context.
-Result<void> settle_global_options(CLI::App& app, ApiOptions& api);
+// the API and a context applies, fills `invocation.api` from that context.
+Result<void> settle_global_options(CLI::App& app, Invocation& invocation);
 
 }  // namespace naru::tools

@@ -243,6 +243,7 @@ Outcome run_pub(const Invocation& invocation, const PubOptions& options) {
 
 void add_pub_command(CLI::App& app, Invocation& invocation) {
   CLI::App* pub = app.add_subcommand("pub", "Publish a message and wait for the acknowledgement");
+  invocation.declare_offline(*pub, uses_mqtt);
   leave_h_to_host(*pub);
   const auto options = std::make_shared<PubOptions>();
   pub->footer("Example: naru pub -t vehicles/car-0001/telemetry -m '{\"speed\":42}'");

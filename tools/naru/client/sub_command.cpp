@@ -191,6 +191,7 @@ Outcome run_sub(const Invocation& invocation, const SubOptions& options) {
 
 void add_sub_command(CLI::App& app, Invocation& invocation) {
   CLI::App* sub = app.add_subcommand("sub", "Subscribe and print received messages");
+  invocation.declare_offline(*sub, uses_mqtt);
   leave_h_to_host(*sub);
   const auto options = std::make_shared<SubOptions>();
   sub->footer("Example: naru sub -t 'vehicles/+/telemetry' -v");

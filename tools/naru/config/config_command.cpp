@@ -137,6 +137,7 @@ Outcome run_reference(const Invocation& invocation) {
 CLI::App* add_on_file(CLI::App& config, Invocation& invocation, const char* name, const char* help,
                       Outcome (*run)(const Invocation&, const std::string&)) {
   CLI::App* command = config.add_subcommand(name, help);
+  invocation.declare_offline(*command, uses_files);
   const auto file = std::make_shared<std::string>(service_config);
   add_nonempty(*command, "file", "FILE", *file, "Configuration file")->capture_default_str();
   command->callback([&invocation, file, run] {
@@ -164,6 +165,7 @@ void add_config_command(CLI::App& app, Invocation& invocation) {
           "default. Secrets are not shown.");
   CLI::App* reference =
       config.add_subcommand("reference", "Print the configuration reference as Markdown");
+  invocation.declare_offline(*reference, {"describes this program, without a broker"});
   reference->footer("Example: naru config reference | less");
   reference->callback(
       [&invocation] { invocation.run = [&] { return run_reference(invocation); }; });

@@ -252,6 +252,7 @@ void add_rule_command(CLI::App& app, Invocation& invocation) {
   add_change(rule, invocation, true, "Enable a disabled rule");
   add_change(rule, invocation, false, "Disable a rule until it is enabled again");
   CLI::App* test = rule.add_subcommand("test", "Test the rules on a message, without a broker");
+  invocation.declare_offline(*test, uses_files);
   const auto options = std::make_shared<RuleOptions>();
   test->footer(
       "Example: naru rule test --config naru.conf -t report/7 -m '{\"device_no\":\"A7\"}'\n\n"

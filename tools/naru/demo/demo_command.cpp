@@ -119,6 +119,7 @@ Outcome run_demo(const DemoOptions& options) {
 void add_demo_command(CLI::App& app, Invocation& invocation) {
   CLI::App* demo =
       app.add_subcommand("demo", "Start a broker with simulated cars, and show its features");
+  invocation.declare_offline(*demo, {"starts its own broker and prints text", "--socket"});
   const auto options = std::make_shared<DemoOptions>();
   demo->footer(demo_notes);
   add_nonempty(*demo, "data", "DIRECTORY", options->data,

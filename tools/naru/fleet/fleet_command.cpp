@@ -347,6 +347,7 @@ void add_fleet_options(CLI::App& fleet, FleetOptions& options) {
 void add_fleet_command(CLI::App& app, Invocation& invocation) {
   CLI::App* fleet =
       app.add_subcommand("fleet", "Simulate vehicles that send telemetry and answer commands");
+  invocation.declare_offline(*fleet, uses_mqtt);
   leave_h_to_host(*fleet);
   const auto options = std::make_shared<FleetOptions>();
   fleet->footer("Example: naru fleet --vehicles 20 --duration 30s");

@@ -98,6 +98,7 @@ void add_import_command(CLI::App& app, Invocation& invocation) {
   const auto options = std::make_shared<ImportOptions>();
   CLI::App* command =
       app.add_subcommand("import", "Import sessions, queues and retained messages from mosquitto");
+  invocation.declare_offline(*command, uses_files);
   add_required(*command, "file", options->file, "The mosquitto.db of a stopped mosquitto");
   add_nonempty(*command, "--data", "PATH", options->data,
                "Data directory to create; must be empty or not exist")

@@ -222,6 +222,7 @@ void add_ca_command(CLI::App& app, Invocation& invocation) {
                                    "ca issue car1");
   const auto options = std::make_shared<CaOptions>();
   CLI::App* const init = ca.add_subcommand("init", "Create the certificate and key of a device CA");
+  invocation.declare_offline(*init, uses_files);
   init->footer("Example: naru ca init /etc/naru/device-ca");
   add_required(*init, "directory", options->directory, "Directory for ca.crt and ca.key");
   init->callback([&invocation, options] {

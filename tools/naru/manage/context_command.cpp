@@ -133,6 +133,7 @@ void add_context_command(CLI::App& app, Invocation& invocation) {
   CLI::App& group =
       add_command_group(app, "context", "Save the addresses and tokens of brokers, and select one",
                         "context use staging");
+  invocation.declare_offline(group, uses_files);
   const auto options = std::make_shared<ContextOptions>();
   const auto add = [&](const char* name, const char* help, const char* footer,
                        ContextRun run) -> CLI::App& {
@@ -153,6 +154,8 @@ void add_context_command(CLI::App& app, Invocation& invocation) {
           "~/.config/naru/contexts.json.\n"
           "Example: naru context set staging --url https://staging.example:8443 --token-file -",
           set_context);
+  invocation.declare_offline(
+      set, {"only saves an address", "--json --socket --url --token --api-cafile"});
   add_required(set, "name", options->name, "Name of the context");
   add_nonempty(set, "--token-file", "FILE", options->token_file,
                "Read the token from this file; - asks for it, or reads standard input");

@@ -257,6 +257,7 @@ void add_cluster_backup_commands(CLI::App& cluster, Invocation& invocation) {
   CLI::App* restore = add(cluster, invocation, "restore",
                           "Restore such a backup for the first node of a new cluster", options,
                           run_cluster_restore);
+  invocation.declare_offline(*restore, uses_files);
   restore->footer("Example: naru cluster restore /backup/fleet-monday --data /var/lib/naru");
   for (CLI::App* each : {backup, restore})
     each->add_option("directory", options->directory, "Backup directory")
@@ -286,6 +287,7 @@ void add_store_command(CLI::App& app, Invocation& invocation) {
       ->check(refuse_empty);
   CLI::App* restore = add(*store, invocation, "restore", "Restore a backup into a data directory",
                           options, run_restore);
+  invocation.declare_offline(*restore, uses_files);
   restore->footer("Example: naru store restore /backup/naru-monday --data ./var");
   restore->add_option("directory", options->directory, "Backup directory")
       ->required()
@@ -295,6 +297,7 @@ void add_store_command(CLI::App& app, Invocation& invocation) {
                     "Deliver no open command until naru held --release");
   CLI::App* dump = add(*store, invocation, "dump",
                        "Decode and print every row of a stopped broker's store", options, run_dump);
+  invocation.declare_offline(*dump, uses_files);
   dump->footer(
       "Example: naru store dump --data /var/lib/naru --client car-0001 --json\n\n"
       "Prints one row per line: family, kind, lane, client and contents. Rows that cannot be "
@@ -315,11 +318,13 @@ void add_store_command(CLI::App& app, Invocation& invocation) {
   CLI::App* check =
       add(*store, invocation, "check",
           "Read every row; exit 1 if any is unreadable, damaged or missing", options, run_check);
+  invocation.declare_offline(*check, uses_files);
   check->footer("Example: naru store check --data /var/lib/naru");
   add_data(check, options);
 
   CLI::App* repair = add(*store, invocation, "repair",
                          "Delete the rows that damage has made unreadable", options, run_repair);
+  invocation.declare_offline(*repair, uses_files);
   repair->footer("Example: naru store repair --data /var/lib/naru --yes");
   repair->add_flag("--yes", options->is_confirmed, "Delete them; without it, only list them");
   repair->add_flag("--last-copy", options->is_last_copy,
