@@ -138,6 +138,7 @@ def test_the_cluster_page_follows_a_drain_a_lost_disk_and_the_refill(servers, op
         expect(other).to_contain_text("256 of 256")
         expect(tab.card("Lanes").get_by_role("listitem")).to_have_count(256)
         other.get_by_role("button", name="Drain").click()
+        expect(page.get_by_role("dialog")).to_contain_text(f"Drain node {number_of(nodes[2])} (")
         tab.screenshot("cluster")
         tab.confirm("Drain")
         expect(other).to_contain_text("It is safe to stop this node")

@@ -25,8 +25,15 @@ function colorOf(view: View, node: number): string {
   return `series-${view.nodes.findIndex(({ number }) => number === node) % COLORS}`;
 }
 
-function DrainControl({ node }: { node: number }) {
+/** Returns "4 (node-2)". The number alone does not identify a machine. */
+function labelOf(view: View, node: number): string {
+  const member = view.nodes.find(({ number }) => number === node);
+  return member ? `${node} (${member.name ?? member.address})` : String(node);
+}
+
+function DrainControl({ view, node }: { view: View; node: number }) {
   const url = path("drain", { node });
+  const label = labelOf(view, node);
   const { data: drain, reload } = useGet<Drain>(url);
   if (!drain) return null;
   return (
@@ -43,7 +50,7 @@ function DrainControl({ node }: { node: number }) {
         <div class="row">
           <ConfirmButton
             key={drain.draining}
-            title={drain.draining ? `Use node ${node} again?` : `Drain node ${node}?`}
+            title={drain.draining ? `Use node ${label} again?` : `Drain node ${label}?`}
             verb={drain.draining ? "Undo drain" : "Drain"}
             work={() => call(drain.draining ? "DELETE" : "POST", url).then(reload)}
           >
@@ -89,7 +96,7 @@ function NodeCard({ view, member }: { view: View; member: Member }) {
             ],
           ]}
         />
-        {isReached && <DrainControl node={number} />}
+        {isReached && <DrainControl view={view} node={number} />}
       </div>
     </Card>
   );
@@ -129,7 +136,7 @@ function Replication({ view }: { view: View }) {
 
 function Lanes({ view }: { view: View }) {
   const describe = ({ lane, node, replicas, in_sync }: Lane) =>
-    `Lane ${lane}: ${node ? `led by node ${node}` : "no leader"}` +
+    `Lane ${lane}: ${node ? `led by node ${labelOf(view, node)}` : "no leader"}` +
     (replicas
       ? `; replicas on ${replicas.join(", ")}; in sync on ${in_sync?.join(", ") || "none"}`
       : "");
