@@ -15,6 +15,7 @@ ROUTES_BY_ROLE = {
         GET /v1/health/ready
     """,
     "viewer": """
+        GET /v1/bans
         GET /v1/ca/certificates
         GET /v1/campaigns
         GET /v1/campaigns/{id}
@@ -89,6 +90,8 @@ ROUTES_BY_ROLE = {
         PUT /v1/streams/{stream}/consumers/{consumer}
     """,
     "operator": """
+        PUT /v1/bans/{ban_kind}/{value}
+        DELETE /v1/bans/{ban_kind}/{value}
         DELETE /v1/clients/{client_id}/connection
         DELETE /v1/clients/{client_id}/session
         DELETE /v1/devices/{device}/shadow

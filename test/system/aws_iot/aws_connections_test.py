@@ -9,6 +9,7 @@ import pytest
 
 from aws_fleet import device_port, https
 from bounds import HANG_SECONDS
+from cluster_actions import await_format, naru
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, narud_binary
 from raw_mqtt import V5, keep, let_quiet
 
@@ -90,6 +91,16 @@ def test_https_publishes_beside_the_mqtt_connection(broker, fleet, join, thing):
 def test_a_bad_https_request_gets_its_status(broker, fleet, target, method, status):
     with https(fleet, broker, "car") as call:
         assert call(target, method=method) == status
+
+
+@pytest.mark.parametrize("kind", ["client", "user"])
+def test_a_ban_meets_the_name_of_a_certificate_over_https(start_broker, fleet, kind):
+    [broker] = await_format([start_broker(fleet.settings())])
+    naru(broker, "bans", "add", kind, "car")
+    for name, status in ("car", 403), ("van", 200):
+        with https(fleet, broker, name) as post:
+            assert post("/topics/a") == status
+    assert "is banned" in broker.get("/v1/clients/car/refusal")["refusal"]["cause"]
 
 
 def test_https_needs_a_certificate(broker, fleet):

@@ -70,6 +70,14 @@ def observe_senders(observer, node):
         "GET /v1/clients/{taxi}/flapping")
 
 
+def observe_bans(observer, node):
+    path = "/v1/bans/{user}/{new}"
+    observe_all(
+        observer, node,
+        (f"PUT {path}", {"reason": "test", "expires_s": 600}), (f"PUT {path}", {}), "GET /v1/bans",
+        f"DELETE {path}", ("bans add", "user", "new"), "bans list", ("bans remove", "user", "new"))
+
+
 def observe_tags_and_erasure(observer, node):
     (node.directory / "tags.csv").write_text("device,depot\ncar,north\n")
     observer.request(node, "POST /v1/tags", b"device,depot\ncar,south\n")
@@ -119,6 +127,7 @@ def observe_fleet(observer):
         observe_held_commands(observer, node)
         observe_open_trips(observer, node)
         observe_senders(observer, node)
+        observe_bans(observer, node)
 
 
 def observe_repair(observer, nodes):

@@ -19,9 +19,10 @@ READERS = []
 NOT_READING = {
     "": "naru",
     "naru": "acl bench ca campaign cluster cmd config demo devices drain drill fleet import passwd "
-    "pub retained rule store stream token user alert trip zone mapping context",
+    "pub retained rule store stream token user alert trip zone mapping context bans",
     "naru acl": "delete set",
     "naru alert": "ack delete set",
+    "naru bans": "add remove",
     "naru bench": "connect fan-in fan-out filters idle mixed offline pairs retained storm",
     "naru ca": "import init issue remove revoke template token",
     "naru ca template": "delete set",
@@ -93,6 +94,7 @@ def nothing_held_or_lost(read, _model):
     assert read.get("open-trips")["trips"] == read.json("trip open") == []
     assert read.get("clients/{}/refusal", "never-refused")["refusal"] is None
     assert read.get("clients/{}/flapping", "never-connected")["flapping"] is None
+    assert read.get("bans")["bans"] == read.json("bans list") == []
     assert read.get("lanes/lost")["empty"] == []
 
 
