@@ -20,8 +20,6 @@ constexpr std::uint16_t usual_mqtt_port = 1883;
 constexpr std::uint16_t usual_api_port = 8080;
 constexpr std::size_t shown_log_lines = 10;
 
-volatile std::sig_atomic_t has_stop_signal = 0;
-
 // Returns the value for narud's --listen: the port, or "auto" if another program listens there.
 std::string choose_port(std::uint16_t port) {
   const sockaddr_in address{AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}, {}};
@@ -50,14 +48,10 @@ void print_indented(std::string_view text) {
   for (std::string line; std::getline(lines, line);) print("    " + line + "\n");
 }
 
-void catch_stop_signals() {
-  for (const int number : {SIGINT, SIGTERM}) std::signal(number, [](int) { has_stop_signal = 1; });
-}
-
 Result<void> wait_until(Seconds limit, const std::string& late,
                         const std::function<Result<bool>()>& is_done) {
   const Instant deadline = SystemClock{}.now() + limit;
-  while (has_stop_signal == 0) {
+  while (!has_stop_signal()) {
     const Result<bool> done = is_done();
     if (!done) return done.error();
     if (*done) return {};

@@ -14,15 +14,15 @@
 
 #include "tools/naru/cli/child_process.hpp"
 #include "tools/naru/cli/control_client.hpp"
+#include "tools/naru/cli/stop_signal.hpp"
 
 namespace naru::tools {
 
 // Prints each line of the text, indented below the heading of the current step.
 void print_indented(std::string_view text);
 
-// Makes SIGINT and SIGTERM fail wait_until(), so that the processes are stopped in order.
-void catch_stop_signals();
 // Calls `is_done` until it returns true or an error. Fails with `late` after `limit`.
+// After catch_stop_signals(), a signal fails it too, so that the processes are stopped in order.
 Result<void> wait_until(Seconds limit, const std::string& late,
                         const std::function<Result<bool>()>& is_done);
 
