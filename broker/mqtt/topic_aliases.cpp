@@ -38,4 +38,17 @@ void TopicAliases::sent(BytesView topic, const Choice& choice) {
   if (choice.alias != 0 && !choice.known) known().sent.emplace(topic, choice.alias);
 }
 
+BytesView TopicAliases::find_received(std::uint16_t alias) const {
+  if (!known_ || alias == 0 || alias > known_->received.size()) return {};
+  return known_->received[alias - 1u];
+}
+
+BytesView TopicAliases::find_sent(std::uint16_t alias) const {
+  if (!known_) return {};
+  for (const auto& [topic, each] : known_->sent) {
+    if (each == alias) return topic;
+  }
+  return {};
+}
+
 }  // namespace naru::broker

@@ -38,6 +38,10 @@ class TopicAliases {
   Choice choose(BytesView topic) const;
   void sent(BytesView topic, const Choice& choice);  // What choose() said is on its way.
 
+  // These return the topic of an alias, or an empty string if it is not set.
+  BytesView find_received(std::uint16_t alias) const;
+  BytesView find_sent(std::uint16_t alias) const;  // Linear in the number of aliases.
+
  private:
   struct Known {
     std::vector<Bytes> received;  // By alias - 1; empty: not set.

@@ -20,6 +20,7 @@
 #include "broker/auth/peer_names.hpp"
 #include "broker/mqtt/routing/filter_index.hpp"
 #include "broker/mqtt/types.hpp"
+#include "broker/session/context/client_traces.hpp"
 #include "broker/session/context/connection_change.hpp"
 #include "broker/session/context/horizon_change.hpp"
 #include "broker/session/context/shard_counters.hpp"
@@ -145,6 +146,7 @@ struct ShardOutput {
   std::vector<Application> applications;  // To be judged elsewhere.
   std::vector<RightQuestion> questions;   // The same.
   bool resume_commits = false;            // The committer may take units of this shard again.
+  ClientTraces traces;                    // The API takes their lines, not the edge.
 };
 
 }  // namespace naru::broker

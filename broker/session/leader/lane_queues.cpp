@@ -81,7 +81,8 @@ bool LaneQueues::over_limit(const Session& session, const MessageView& view) con
   return many || large;
 }
 
-void LaneQueues::count_overflow(const Session& session) {
+void LaneQueues::count_overflow(const Session& session, BytesView topic) {
+  context_.output.traces.note_drop(session.client_id, DropCause::queue_full, topic);
   ++context_.counters.dropped_queue_full;
   if (!session.group &&
       std::ranges::count(context_.settings.bridge_clients, session.client_id) == 0)
@@ -110,7 +111,7 @@ void LaneQueues::drop_oldest(LaneState& lane, Session& session) {
       queue_drop_notice(context_, lane, session, message->view(), number);
     }
     if (queue.drop_oldest_waiting() == 0) return;
-    if (!is_notice) count_overflow(session);
+    if (!is_notice) count_overflow(session, {});
   }
 }
 
@@ -160,7 +161,7 @@ bool LaneQueues::enqueue_one(LaneState& lane, const Delivery& delivery, const Me
       !takes_drop_notices(context_.settings, *session))
     return false;
   if (!lent && over_limit(*session, view)) {
-    count_overflow(*session);
+    count_overflow(*session, view.topic);
     return false;
   }
   const bool reuse = context_.settings.planted == PlantedFault::reuse_packet_id;

@@ -63,7 +63,7 @@ class LaneQueues {
   }
   bool is_repeated(LaneState& lane, const hop::PublishTo& publish);
   bool over_limit(const Session& session, const storage::MessageView& view) const;
-  void count_overflow(const Session& session);
+  void count_overflow(const Session& session, BytesView topic);  // Empty if it is unknown.
   void drop_oldest(LaneState& lane, Session& session);
   // Queues notices for the bridges that a limit keeps the message from. `unit` will follow them.
   void notify_full_bridges(const hop::PublishTo& publish, UnitDraft& unit);
