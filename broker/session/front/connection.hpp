@@ -44,10 +44,11 @@ struct Connection {
   SessionNumber session = 0;  // 0: a clean session.
   Bytes output;               // For the socket; sent once per event loop iteration.
   ReadState reading;
-  [[no_unique_address]] AccessState access;  // Its padding holds the next three members.
+  [[no_unique_address]] AccessState access;  // Its padding holds the next four members.
   State state = State::awaiting_connect;
   mqtt::Version version = mqtt::Version::v3_1_1;
-  bool dirty = false;                          // Listed in ShardOutput::dirty.
+  bool dirty : 1 = false;                      // Listed in ShardOutput::dirty.
+  bool is_traced : 1 = false;                  // Set while Tracer follows the connection.
   [[no_unique_address]] TopicAliases aliases;  // Its padding holds the next member.
   std::uint32_t packet_size_max = 0;           // The client's Maximum Packet Size; 0: none.
   OutboundState outbound;

@@ -44,6 +44,7 @@ bool is_protocol_error(ReasonCode reason) {
 void Disconnector::disconnect(Connection& c, ReasonCode reason, BytesView text) {
   if (c.is_closing()) return;
   if (is_protocol_error(reason)) ++context_.counters.protocol_errors;
+  context_.tracer.note_end(c, "disconnected", reason, text);
   if (!c.is_accepted()) return close(c);
   if (c.is_v5() && c.is_live()) {
     write_disconnect(c, reason, text);
@@ -57,6 +58,7 @@ void Disconnector::disconnect(Connection& c, ReasonCode reason, BytesView text) 
 void Disconnector::reject(Connection& c, ReasonCode reason, BytesView text) {
   const std::size_t before = c.output.size();
   context_.note_refusal(c, text.empty() ? BytesView{word_of(reason)} : text);
+  context_.tracer.note_end(c, "refused", reason, text);
   write_connack_refusal(c, reason, text);
   ++context_.counters.control_packets_out;
   disconnect_if_too_large(c, before);
@@ -136,6 +138,7 @@ void Disconnector::on_not_stored(Connection& c) {
   if (c.is_v5()) return disconnect(c, ReasonCode::quota_exceeded, not_stored);
   if (!c.is_live() || c.reading.is_held) return;
   ++context_.counters.held_clients;
+  context_.tracer.note(c, "held", not_stored);
   c.reading.is_held = true;
   c.reading.unblock(ReadBlock::draining_acks);
   c.inbound.acks.push({});  // Never ready, so no later PUBACK or PUBREC is sent.
@@ -167,6 +170,7 @@ void Disconnector::on_disconnect_packet(Connection& c, const mqtt::Frame& frame)
   }
   if (expiry) expiry = std::min(*expiry, context_.settings.session_expiry_max_s);
   const bool publish_will = packet.reason != ReasonCode::normal_disconnection;
+  context_.tracer.note_end(c, "disconnected", packet.reason, "the client has sent DISCONNECT");
   report_disconnected(c, word_of(packet.reason), context_.settings, context_.output);
   detach(c, publish_will, packet.reason, expiry);
   close(c);
@@ -181,11 +185,13 @@ void Disconnector::on_socket_closed(ConnectionId id) {
   Connection* const c = context_.connections.find(id);
   if (c == nullptr) return;
   if (!c->is_closing()) {
+    context_.tracer.note(*c, "disconnected", "the connection has ended without DISCONNECT");
     report_disconnected(*c, connection_lost, context_.settings, context_.output);
     detach(*c, true, ReasonCode::unspecified_error, std::nullopt);
     release_session_(*c);
   }
   timers_.cancel(id);
+  context_.tracer.forget(id);
   context_.connections.erase(id);
 }
 

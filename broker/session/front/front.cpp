@@ -72,10 +72,15 @@ std::size_t Front::receive(ConnectionId id, BytesView bytes) {
     const bool was_heavy = reading.is_heavy;
     std::size_t consumed = frame.size;
     if (!c->is_live()) {
-      if (!handshake_.on_packet(*c, frame)) return taken;  // The rest is for another shard.
+      context_.tracer.on_handshake_packet(*c, frame);
+      if (!handshake_.on_packet(*c, frame)) {
+        context_.tracer.forget(id);
+        return taken;  // The rest is for another shard.
+      }
     } else if (dispatch(*c, frame)) {
       read_gate_.charge_rate(*c, frame);
     } else {
+      if (c->is_traced) context_.tracer.on_deferred(*c);
       consumed = 0;
     }
     taken += consumed;
@@ -107,6 +112,8 @@ bool Front::next_frame(Connection& c, BytesView input, mqtt::Frame& frame) {
 }
 
 bool Front::dispatch(Connection& c, const mqtt::Frame& frame) {
+  if (c.is_traced) [[unlikely]]
+    context_.tracer.on_packet(c, frame);
   c.reading.waits_on = 0;
   const PacketType type = mqtt::type_of(frame);
   mqtt::DecodeError error = mqtt::DecodeError::none;
@@ -147,12 +154,23 @@ Bytes* Front::output(ConnectionId id) {
 }
 
 void Front::sending(ConnectionId id) {
-  if (Connection* const c = context_.connections.find(id)) c->dirty = false;
+  Connection* const c = context_.connections.find(id);
+  if (c == nullptr) return;
+  c->dirty = false;
+  if (c->is_traced) [[unlikely]]
+    context_.tracer.on_sending(*c);
+}
+
+void Front::sent(ConnectionId id) {
+  const Connection* const c = context_.connections.find(id);
+  if (c != nullptr && c->is_traced) context_.tracer.on_sent(*c);
 }
 
 void Front::drained(ConnectionId id) {
   Connection* const c = context_.connections.find(id);
   if (c == nullptr) return;
+  if (c->is_traced) [[unlikely]]
+    context_.tracer.on_sent(*c);
   if (!c->outbound.connack_sent && c->is_live()) {
     // Many clients get only acknowledgements from now on, which fit without an allocation.
     c->outbound.connack_sent = true;
@@ -175,6 +193,7 @@ void Front::on_time(Instant now, StoreMillis store_now, WallMillis wall) {
   context_.now = now;
   context_.store_now = store_now;
   context_.wall = wall;
+  context_.output.traces.on_time(now, wall);
   context_.denials.on_time(now);
   outbound_.on_time();
   read_gate_.on_time();

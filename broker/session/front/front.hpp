@@ -41,6 +41,8 @@ class Front {
   Bytes* output(ConnectionId id);
   // The caller starts to send; further output lists the connection in ShardOutput::dirty again.
   void sending(ConnectionId id);
+  // The caller has erased bytes from the output. Not needed if drained() follows at once.
+  void sent(ConnectionId id);
   // The socket has taken enough of the output for the connection to be served again.
   void drained(ConnectionId id);
   // Disconnects a client whose long, incomplete packet holds memory that is short.
@@ -71,6 +73,7 @@ class Front {
   Pressure pressure() const { return context_.pressure; }
   RecentRefusals& refusals() { return context_.refusals; }
   Denials& denials() { return context_.denials; }
+  Tracer& tracer() { return context_.tracer; }
   Disconnector& disconnector() { return disconnector_; }
   Authorizer& authorizer() { return authorizer_; }
   Handshake& handshake() { return handshake_; }

@@ -39,6 +39,7 @@ void FrontContext::report_denial(const Connection& c, Denial::Kind kind, BytesVi
                                  BytesView why) {
   const BytesView host = c.is_accepted() ? BytesView{} : host_of(c.peer.address);
   if (!c.is_accepted()) note_refusal(c, why);
+  tracer.note_denial(c, kind, topic, why);
   if (!denials.take(kind, {c.client_id, c.identity, host}, now)) return;
   denials.tell(denial_of(c, kind, topic, why));
 }
@@ -48,6 +49,7 @@ void FrontContext::note_refusal(const Connection& c, BytesView why) {
 }
 
 void FrontContext::report_revocation(const Connection& c, BytesView why) {
+  tracer.note_denial(c, Denial::Kind::connect, {}, why);
   denials.insist(denial_of(c, Denial::Kind::connect, {}, why));
 }
 

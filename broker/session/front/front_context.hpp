@@ -11,6 +11,7 @@
 #include "broker/session/front/connection_table.hpp"
 #include "broker/session/front/denials.hpp"
 #include "broker/session/front/recent_refusals.hpp"
+#include "broker/session/front/tracer.hpp"
 #include "storage/base/rng.hpp"
 
 namespace naru::broker {
@@ -68,6 +69,7 @@ struct FrontContext {
   ConnectionTable connections;
   Denials denials;
   RecentRefusals refusals;
+  Tracer tracer{output.traces, connections};
   std::vector<ProvisioningRequest> provisioning;  // Until the end of this event loop iteration.
   Rng rng;
   Instant now;

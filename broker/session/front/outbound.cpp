@@ -101,14 +101,15 @@ void Outbound::deliver(ConnectionId connection, const MessageView& view, Message
   if ((options & member_flag) != 0 && !shares(c->subscriptions.filters, view.topic)) return;
   const bool is_allowed = may_receive(*c, view.topic);
   if (!is_allowed || !fits(*c, view, context_.store_now, options, ids)) {
-    if (!decline(view) && is_allowed) ++context_.counters.dropped_too_large;
-    return;
+    if (decline(view) || !is_allowed) return;
+    ++context_.counters.dropped_too_large;
+    return context_.tracer.note_drop(*c, DropCause::too_large, view.topic);
   }
   const unsigned qos = options & 3u;
   if (qos == 0) {
     if (!is_output_full(*c)) return write(*c, view, 0, options, false, ids);
     ++context_.counters.dropped_slow;
-    return;
+    return context_.tracer.note_drop(*c, DropCause::slow, view.topic);
   }
   budget_.expect_acks(qos);  // One for QoS 1, two for QoS 2.
   OutboundState& state = c->outbound;
@@ -128,8 +129,11 @@ void Outbound::enqueue(Connection& c, const MessageRef& message, std::uint8_t op
                                   : settings.max_waiting;
   while (queue.bytes() + message->encoded().size() > limit) {
     ++context_.counters.dropped_queue_full;
-    if (!settings.drop_oldest || queue.empty()) return;
-    answer_group(c.id, queue.pop().lent, AnswerKind::returned);
+    if (!settings.drop_oldest || queue.empty())
+      return context_.tracer.note_drop(c, DropCause::queue_full, message->view().topic);
+    const WaitingMessage oldest = queue.pop();
+    context_.tracer.note_drop(c, DropCause::queue_full, oldest.message->view().topic);
+    answer_group(c.id, oldest.lent, AnswerKind::returned);
   }
   queue.push({message, options, ids, {}});
 }
@@ -145,6 +149,7 @@ void Outbound::send_queued(Connection& c) {
     const WaitingMessage next = state.waiting.pop();
     if (next.message->expired(context_.store_now)) {
       ++context_.counters.dropped_expired;
+      context_.tracer.note_drop(c, DropCause::expired, next.message->view().topic);
       answer_group(c.id, next.lent, AnswerKind::done);
       continue;
     }
@@ -250,6 +255,7 @@ void Outbound::on(hop::QueueDeliver& deliver) {
       (!is_queued || is_command(context_.settings.reserved_prefix(),
                                 context_.settings.fleet.aws_iot, view.topic))) {
     ++context_.counters.dropped_expired;
+    context_.tracer.note_drop(*c, DropCause::expired, view.topic);
     if (is_queued) ack_to_lane(*c, deliver.packet_id, hop::AckKind::unfit);
     return;
   }
@@ -261,6 +267,7 @@ void Outbound::on(hop::QueueDeliver& deliver) {
   if (!is_allowed ||
       !fits(*c, view, context_.store_now, deliver.options, deliver.subscription_ids)) {
     if (decline(view)) return;
+    if (is_allowed) context_.tracer.note_drop(*c, DropCause::too_large, view.topic);
     // The client may already have a retransmitted QoS 2 message, so no other member may get it.
     const bool may_have_it = is_queued && deliver.dup && (deliver.options & 3) == 2;
     if (is_allowed && (!is_queued || may_have_it)) ++context_.counters.dropped_too_large;
@@ -272,7 +279,7 @@ void Outbound::on(hop::QueueDeliver& deliver) {
   }
   if (!is_queued && is_output_full(*c)) {
     ++context_.counters.dropped_slow;
-    return;
+    return context_.tracer.note_drop(*c, DropCause::slow, view.topic);
   }
   if (is_numbered) {
     c->outbound.written_deliveries().add(deliver.number, WrittenDeliveries::Stage::published);

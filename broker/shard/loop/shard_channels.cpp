@@ -120,6 +120,7 @@ void Shard::send_wrapped(Socket& socket) {
     } else {
       output->clear();
     }
+    core_.front().sent(socket.id);
   }
   if (channel.unsent.empty()) return;
   send_unsent(socket);

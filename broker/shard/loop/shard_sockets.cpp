@@ -233,6 +233,7 @@ void Shard::send(Socket& socket) {
   const ssize_t n = ::send(socket.fd, output->data(), output->size(), MSG_NOSIGNAL | MSG_DONTWAIT);
   if (n < 0 && errno != EAGAIN && errno != EWOULDBLOCK && errno != EINTR) {
     output->clear();
+    core_.front().sent(socket.id);
     return hear_out(socket);
   }
   if (n > 0) core_.traffic().socket_bytes_out += static_cast<std::size_t>(n);
@@ -245,6 +246,7 @@ void Shard::send(Socket& socket) {
     return core_.front().drained(socket.id);
   }
   if (n > 0) output->erase(0, static_cast<std::size_t>(n));
+  core_.front().sent(socket.id);
   ready_.wait(socket, Socket::room);
 }
 
