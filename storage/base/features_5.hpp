@@ -23,5 +23,7 @@ inline constexpr Feature mapped_commands{5, "a mapping"};
 inline constexpr Feature body_templates{5, "a sink with body_template"};
 // Records of bans, and the route by which a node stores that of a flapping client.
 inline constexpr Feature bans{5, "a ban"};
+// The requests to /v1/internal/traces.
+inline constexpr Feature client_traces{5, "tracing a client"};
 
 }  // namespace naru::feature

@@ -41,6 +41,31 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::client_schem
     value!str The client id, the user name or the range
     deleted!bool True
     missing:[int] Nodes that have not confirmed the change)"},
+  {"TraceLine", "A packet of a traced client, or a decision of the broker about it", R"(
+    at!int Its time
+    node!int? The node's number; null without a cluster
+    node_name!str? The node's name or address
+    address!str? The network address of the client's connection
+    direction!str `in` from the client, `out` to the client, or `broker` for a decision
+    type!str A packet type such as `PUBLISH`, or a decision such as `denied`
+    packet_id:int The Packet Identifier
+    qos:int The QoS of a PUBLISH
+    topic:str The topic
+    reason:str A reason code and its name
+    why:str The cause of a decision, for people
+    payload_bytes:int The size of the whole payload
+    payload:str The start of the payload, if it is UTF-8
+    payload_base64:str The start of any other payload
+    *:any Further fields of its type)"},
+  {"TracePage", "A trace, and its lines since the last read", R"(
+    id!str The id of the trace
+    client_id!str The client id
+    remaining_ms!int The time until it ends; 0 in its last page
+    payload_bytes!int The length to which payloads are cut
+    dropped!int The lines that were dropped since the last read, because a buffer was full
+    lines![TraceLine]
+    missing:[int] Nodes that did not answer
+    missing_names:[str] Their names and addresses)"},
   {"Will", "A client's Will Message", R"(
     topic!str Its topic
     qos!int Its QoS

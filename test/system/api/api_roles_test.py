@@ -138,6 +138,9 @@ ROUTES_BY_ROLE = {
         GET /v1/ca/templates
         PUT /v1/ca/templates/{name}
         DELETE /v1/ca/templates/{name}
+        POST /v1/clients/{client_id}/traces
+        GET /v1/clients/{client_id}/traces/{id}
+        DELETE /v1/clients/{client_id}/traces/{id}
         POST /v1/cluster
         POST /v1/cluster/upgrade
         POST /v1/config/reload
@@ -172,7 +175,8 @@ ROUTES_BY_ROLE = {
 ROUTES = {tuple(line.split()): role for role, lines in ROUTES_BY_ROLE.items()
           for line in lines.strip().splitlines()}
 RANKS = ["none", *ROLES]
-ABOUT_ONE_DEVICE = re.compile(r"/v1/(clients|devices)/\{")
+# A trace also shows whoever claims the client id, and the messages of others to that client.
+ABOUT_ONE_DEVICE = re.compile(r"/v1/(clients|devices)/\{(?!client_id\}/traces)")
 
 
 def path_of(pattern, name="nobody"):
