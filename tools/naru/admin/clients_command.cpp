@@ -4,6 +4,7 @@
 #include <CLI/CLI.hpp>
 
 #include "tools/naru/admin/lane_commands.hpp"
+#include "tools/naru/admin/trace_command.hpp"
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
@@ -209,6 +210,8 @@ void add_clients_command(CLI::App& app, Invocation& invocation) {
       .add_option("-t,--topic", options->topic,
                   "Explain whether it would receive a publish to this topic")
       ->check(fault_of_topic);
+
+  add_trace_command(*clients, invocation);
 
   CLI::App& kick = add_api_command(
       *clients, invocation,
