@@ -51,12 +51,11 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::client_schem
     packet_id:int The Packet Identifier
     qos:int The QoS of a PUBLISH
     topic:str The topic
-    reason:str A reason code and its name
     why:str The cause of a decision, for people
     payload_bytes:int The size of the whole payload
     payload:str The start of the payload, if it is UTF-8
     payload_base64:str The start of any other payload
-    *:any Further fields of its type)"},
+    *:any Further fields of its type, such as `reason` with a reason code and its name)"},
   {"TracePage", "A trace, and its lines since the last read", R"(
     id!str The id of the trace
     client_id!str The client id
