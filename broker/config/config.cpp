@@ -13,6 +13,7 @@
 #include "broker/config/alert_streams.hpp"
 #include "broker/config/api_config.hpp"
 #include "broker/config/builtin_streams.hpp"
+#include "broker/config/expiry_config.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/parse_number.hpp"
 #include "broker/text/take_until.hpp"
@@ -220,6 +221,10 @@ std::string fault_of_text(std::string_view key, std::string_view text) {
   if (key == "command_prefix") return fault_of_prefix(text);
   if (key == "dashboard_tile_url") return fault_of_tile_url(text);
   if (key == "log_dest") return fault_of_log_dest(text);
+  if (key == "default_message_expiry") {
+    const auto expiry = parse_default_expiry(text);
+    return expiry ? "" : expiry.error().text;
+  }
   if (key == "api_sink_host") {
     const auto grant = parse_host_grant(text);
     return grant ? "" : grant.error().text;
@@ -287,6 +292,8 @@ std::vector<ConfigFault> complete(Config& config) {
   add_all(faults_between(config.bridges));
   for (std::string& fault : faults_of_sink_secrets(config))
     add("api_sink_secret", std::move(fault));
+  for (std::string& fault : faults_of_default_expiries(config.default_message_expiry))
+    add("default_message_expiry", std::move(fault));
   if (!config.rules.empty() || !config.sources.empty()) add_dead_letters(config.streams);
   add_builtin_streams(config);
   if (config.rules.size() > limits::rules) add("", "there are too many rules");

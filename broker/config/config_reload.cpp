@@ -87,6 +87,7 @@ Config merge_reloadable(const Config& in_force, const Config& wanted,
   next.password_file = wanted.password_file;
   next.acl_file = wanted.acl_file;
   next.clientid_prefixes = wanted.clientid_prefixes;
+  next.default_message_expiry = wanted.default_message_expiry;
   next.log_dest = wanted.log_dest;
   next.log_type = wanted.log_type;
   merge_listeners(next, wanted, notices);

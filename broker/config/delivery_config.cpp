@@ -5,6 +5,7 @@
 
 #include "broker/config/access_options.hpp"
 #include "broker/config/config.hpp"
+#include "broker/config/expiry_config.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
@@ -14,6 +15,7 @@ std::vector<OptionRow<Config>> with_delivery_options(std::vector<OptionRow<Confi
   using D = DeliveryConfig;
   rows.insert(rows.end(), {
     access_option<&D::queue_qos0_messages, Config>({.key = "queue_qos0_messages", .type = OptionType::boolean, .default_text = "false", .reloadable = true, .help = "Queue QoS 0 messages for persistent sessions and bridges while they are offline. They count towards the queue limits and are still sent at most once."}),
+    access_option<&D::default_message_expiry, Config>({.key = "default_message_expiry", .reloadable = true, .repeats = true, .help = "FILTER DURATION or FILTER never: the Message Expiry Interval of queued and retained messages that state none, from 1s to 366d. The first of at most 100 lines that matches the topic decides. Stream records, device state and commands are not affected."}),
     access_option<&D::upgrade_outgoing_qos, Config>({.key = "upgrade_outgoing_qos", .type = OptionType::boolean, .default_text = "false", .reloadable = true, .help = "Send each message with the QoS of the subscription, even if it was published with a lower one. The MQTT specification does not allow this."}),
     access_option<&D::max_inflight_bytes, Config>({.key = "max_inflight_bytes", .type = OptionType::bytes, .default_text = "0", .max = 4'000'000'000, .reloadable = true, .help = "No further QoS 1 or 2 message is sent to a client while those in flight have this many bytes of topic and payload. 0 sets no limit for MQTT 5, and one that follows the speed of the link for MQTT 3.x. A persistent session never has more than 1M."}),
     access_option<&D::shared_subscription_strategy, Config>({.key = "shared_subscription_strategy", .type = OptionType::word, .default_text = "round_robin", .words = "round_robin by_publisher", .help = "Choose the member of a shared subscription that gets a message. round_robin takes the members in turn. by_publisher keeps each publisher on one member, which gets its messages in order."}),
@@ -31,6 +33,7 @@ DeliverySettings delivery_settings(const Config& config) {
       config.shared_subscription_strategy == SharingStrategy::by_publisher;
   settings.is_window_configured = config.max_inflight_messages != 0;
   settings.max_inflight_bytes = config.max_inflight_bytes;
+  settings.default_expiries = parse_default_expiries(config.default_message_expiry);
   const auto authenticates = [&config](const ListenerConfig& one) {
     return proves_users(config, one) || one.use_identity_as_username || one.use_subject_as_username;
   };

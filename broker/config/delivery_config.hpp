@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "broker/session/context/delivery_settings.hpp"
@@ -20,6 +21,7 @@ struct DeliveryConfig {
   bool upgrade_outgoing_qos = false;
   std::uint32_t max_inflight_bytes = 0;
   SharingStrategy shared_subscription_strategy = SharingStrategy::round_robin;
+  std::vector<std::string> default_message_expiry;  // See expiry_config.hpp.
 
   bool operator==(const DeliveryConfig&) const = default;
 };

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "broker/auth/text_file.hpp"
+#include "broker/config/expiry_config.hpp"
 #include "broker/config/kafka_options.hpp"
 #include "broker/text/digest.hpp"
 #include "storage/base/base64.hpp"
@@ -103,6 +104,10 @@ std::map<std::string, std::string> shared_setting_digests(const Config& config) 
   if (config.shared_subscription_strategy == SharingStrategy::by_publisher) {
     digests["shared_subscription_strategy"] = "by_publisher";
   }
+  std::string expiries;
+  for (const DefaultExpiry& line : parse_default_expiries(config.default_message_expiry))
+    expiries += line.filter + " " + std::to_string(line.seconds) + "\n";
+  if (!expiries.empty()) digests["default_message_expiry"] = setting_digest(expiries);
   for (const RuleConfig& rule : config.rules) {
     digests["rule " + rule.name] = section_digest(rule, rule_options());
     if (rule.schema.compiled) digests["rule " + rule.name] += setting_digest(rule.schema.digest);

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "broker/session/context/default_expiry.hpp"
 #include "storage/base/bytes.hpp"
 
 namespace naru::broker {
@@ -39,6 +40,8 @@ struct DeliverySettings {
   bool is_window_configured = false;     // By max_inflight_messages. See InFlight for the defaults.
   std::uint32_t max_inflight_bytes = 0;  // To one client; 0: no limit.
   std::vector<Bytes> lazy_bridges;       // Their local client ids. QoS 0 is queued for them.
+  // In the order of the configuration.
+  std::vector<DefaultExpiry> default_expiries;
 };
 
 }  // namespace naru::broker

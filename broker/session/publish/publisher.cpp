@@ -150,7 +150,7 @@ bool Publisher::report_discarded(const MessageView& view, const TopicClass& topi
   discarded_ = rules_.report_discarded(places, topic, view);
   Open open;
   open.waiter = waiter;
-  return hand_on(view, make_drop_notice(view), from, Attempt::only, false, std::move(open));
+  return hand_on(view, view, make_drop_notice(view), from, Attempt::only, false, std::move(open));
 }
 
 bool Publisher::has_durable_target(const MessageView& view, const TopicClass& topic) {
@@ -248,8 +248,8 @@ void Publisher::sort_out(const MessageView& view, MessageRef& kept, const Route&
   }
 }
 
-void Publisher::send(const MessageView& view, const MessageRef& kept, Repeat repeat, bool retains,
-                     const ReplyTo& reply, Open& open) {
+void Publisher::send(const MessageView& view, const MessageView& received, const MessageRef& kept,
+                     Repeat repeat, bool retains, const ReplyTo& reply, Open& open) {
   const auto to_place = [&](Place place) {
     return ReplyTo{reply.place, reply.number, reply.publisher,
                    open_.heard().tell(reply.publisher, place)};
@@ -279,8 +279,10 @@ void Publisher::send(const MessageView& view, const MessageRef& kept, Repeat rep
     durable_[shard] = false;
   }
   if (!rule_hits_.empty() || appended_ != nullptr) {
-    for (hop::StreamAppend& append :
-         rules_.ask_all(rule_hits_, std::exchange(appended_, nullptr), kept, view, repeat))
+    const MessageRef original =
+        received.expires_at == view.expires_at ? nullptr : storage::Message::make(received);
+    for (hop::StreamAppend& append : rules_.ask_all(rule_hits_, std::exchange(appended_, nullptr),
+                                                    original ? original : kept, received, repeat))
       put_in_lane(append.lane, std::move(append));
   }
   rule_hits_.clear();
@@ -302,6 +304,7 @@ void Publisher::send(const MessageView& view, const MessageRef& kept, Repeat rep
 }
 
 void Publisher::begin_turn(StoreMillis now) {
+  now_ = now;
   if (settings_.can_be_gateway())
     last_origin_.number = std::max(last_origin_.number, now * origins_per_ms);
   budget_.begin_turn();
@@ -335,18 +338,36 @@ bool Publisher::refuse_for_full_disk(const MessageView& view, const Route& from)
   return true;
 }
 
-Publisher::Outcome Publisher::publish(const MessageView& view, const TopicClass& topic,
+std::optional<MessageView> Publisher::with_default_expiry(const MessageView& view) const {
+  const auto is_rule = [](const Route& route) { return route.kind == Route::Kind::rule; };
+  if (view.expires_at != 0 || (!view.retain && std::ranges::all_of(matches_.routes, is_rule)))
+    return std::nullopt;
+  const DefaultExpiry* const line =
+      find_default_expiry(settings_.default_expiries, settings_.command_prefix, view.topic);
+  if (line == nullptr || line->seconds == 0 || mqtt::is_drop_notice(view.properties, view.payload))
+    return std::nullopt;
+  MessageView expiring = view;
+  expiring.expires_at = now_ + StoreMillis{line->seconds} * 1000;
+  return expiring;
+}
+
+Publisher::Outcome Publisher::publish(const MessageView& received, const TopicClass& topic,
                                       MessageRef kept, const Route& from, Attempt attempt,
                                       const Waiter& waiter, LiveSink& live) {
-  match(view.topic);
+  match(received.topic);
   if (topic.skips_subscribers()) matches_.routes.clear();
+  const std::optional<MessageView> expiring =
+      settings_.default_expiries.empty() ? std::nullopt : with_default_expiry(received);
+  const MessageView& view = expiring ? *expiring : received;
+  // Both views may borrow the caller's message, so it lives until the end.
+  const MessageRef borrowed = expiring ? std::exchange(kept, nullptr) : nullptr;
   if (topic.is_appended()) appended_ = &topic;
   const bool matched = !matches_.routes.empty() || command_reply_ || topic.is_appended();
   if (!matched) ++counters_.no_match;
   if (attempt == Attempt::repeat) router_->on_repeat(view, matches_);
   // A command's reply and a device's request are left to their lanes, which have more space.
   const bool is_full = room_ != DiskRoom{} && !topic.is_always_stored() &&
-                       can_be_resent(view, from, waiter) && refuse_for_full_disk(view, from);
+                       can_be_resent(view, from, waiter) && refuse_for_full_disk(received, from);
   const bool overtakes = view.qos != 0 && open_.has_missed({from.place, from.owner});
   if (overtakes) {
     // An outbox repeats only what is stored, so clean sessions get its message now or never.
@@ -372,7 +393,8 @@ Publisher::Outcome Publisher::publish(const MessageView& view, const TopicClass&
   if (!send_live(view, attempt, retains)) return {matched, false, {}};
   Open open;
   open.waiter = waiter;
-  const bool waits = hand_on(view, std::move(kept), from, attempt, retains, std::move(open));
+  const bool waits =
+      hand_on(view, received, std::move(kept), from, attempt, retains, std::move(open));
   const RuleCost cost = rules_.take_cost();
   budget_.spend(cost.steps);
   if (waits) open_.charge_newest(cost.grown_bytes);
@@ -399,8 +421,8 @@ bool Publisher::send_live(const MessageView& view, Attempt attempt, bool retains
 }
 
 // What is not done at once goes to other shards and nodes. True: something has to be committed.
-bool Publisher::hand_on(const MessageView& view, MessageRef kept, const Route& from,
-                        Attempt attempt, bool retains, Open open) {
+bool Publisher::hand_on(const MessageView& view, const MessageView& received, MessageRef kept,
+                        const Route& from, Attempt attempt, bool retains, Open open) {
   if (!kept) kept = storage::Message::make(view);
   const Repeat repeat = repeat_of(attempt);
   const ReplyTo reply{settings_.place(), open_.next_number(), {from.place, from.owner}, 0};
@@ -408,7 +430,7 @@ bool Publisher::hand_on(const MessageView& view, MessageRef kept, const Route& f
       mqtt::find_user_property(view.properties, mqtt::repeat_property)) {
     rule_hits_.clear();
     hop::Forward for_rules;
-    for_rules.message = Carried{with_user_as_mark(view, view.user)};
+    for_rules.message = Carried{with_user_as_mark(received, received.user)};
     for_rules.from_kind = Route::Kind::rule;
     if (view.qos != 0) {
       for_rules.reply = {reply.place, reply.number, {}, 0};
@@ -417,7 +439,7 @@ bool Publisher::hand_on(const MessageView& view, MessageRef kept, const Route& f
     output_.hops[place_of(settings_.cluster.member, shard_of_topic(view.topic))].emplace_back(
         std::move(for_rules));
   }
-  send(view, kept, repeat, retains, reply, open);
+  send(view, received, kept, repeat, retains, reply, open);
   if (std::exchange(remote_.has_queues, false))
     router_->send_to_queues(kept, from, attempt, reply, open);
   if (!remote_.direct.empty()) send_far(view, kept, from, attempt, reply, open);

@@ -133,14 +133,19 @@ class Publisher {
   bool refuse_for_full_disk(const storage::MessageView& view, const Route& from);
   // Passes a message on to other shards, and returns true if hand_on() has more to send.
   bool send_live(const storage::MessageView& view, Attempt attempt, bool retains);
-  bool hand_on(const storage::MessageView& view, storage::MessageRef kept, const Route& from,
-               Attempt attempt, bool retains, Open open);
+  // Returns the matched message with the expiry of default_message_expiry, if it gets one.
+  std::optional<storage::MessageView> with_default_expiry(const storage::MessageView& view) const;
+  // Rules get `received`, which is `view` without a default expiry.
+  bool hand_on(const storage::MessageView& view, const storage::MessageView& received,
+               storage::MessageRef kept, const Route& from, Attempt attempt, bool retains,
+               Open open);
   void sort_out(const storage::MessageView& view, storage::MessageRef& kept, const Route& from,
                 Attempt attempt, LiveSink& live);
   void pass_live(const storage::MessageView& view);
   void add_target(const storage::MessageView& view, const Route& route, std::uint8_t options);
-  void send(const storage::MessageView& view, const storage::MessageRef& kept, Repeat repeat,
-            bool retains, const ReplyTo& reply, Open& open);
+  void send(const storage::MessageView& view, const storage::MessageView& received,
+            const storage::MessageRef& kept, Repeat repeat, bool retains, const ReplyTo& reply,
+            Open& open);
   void send_far(const storage::MessageView& view, const storage::MessageRef& kept,
                 const Route& from, Attempt attempt, const ReplyTo& reply, Open& open);
   // Fails the publish in a later step of this turn.
@@ -155,6 +160,7 @@ class Publisher {
   RetainedWatch& watch_;
   RuleEngine rules_;
   const Gate* gate_ = nullptr;
+  StoreMillis now_ = 0;
   DiskRoom room_;
   std::function<bool(const Route&)> has_ended_;
   TurnBudget budget_;

@@ -139,7 +139,7 @@ void Publisher::on(hop::Forward& forward, LiveSink& live) {
   open.forwarded = forward.reply;
   open.origin = view.origin;
   if (send_live(view, attempt, false) &&
-      hand_on(view, kept, from, attempt, false, std::move(open))) {
+      hand_on(view, view, kept, from, attempt, false, std::move(open))) {
     return;
   }
   if (is_stored) open_.forwarded().end(view.origin);
