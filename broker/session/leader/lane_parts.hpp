@@ -18,6 +18,7 @@
 #include "broker/session/leader/lane_queues.hpp"
 #include "broker/session/leader/lane_retained.hpp"
 #include "broker/session/leader/lane_streams.hpp"
+#include "broker/session/leader/queue_expiry.hpp"
 #include "broker/session/leader/reconnect_tracker.hpp"
 #include "broker/session/leader/spool.hpp"
 #include "broker/session/leader/takeover_fence.hpp"
@@ -30,6 +31,7 @@ struct LaneParts {
         retained(context),
         streams(context, origins),
         queues(context, *this),
+        expiry(context, queues),
         filters(context, queues),
         groups(context, *this),
         outboxes(context, *this, publisher),
@@ -46,6 +48,7 @@ struct LaneParts {
   LaneRetained retained;
   LaneStreams streams;
   LaneQueues queues;
+  QueueExpiry expiry;
   LaneFilters filters;
   LaneGroups groups;
   LaneOutboxes outboxes;

@@ -311,10 +311,13 @@ void LaneRetained::load(BytesView topic, std::uint64_t version, MessageRef messa
 }
 
 void LaneRetained::expire() {
-  const Bytes topic = index_.find_expired(context_.store_now, sweep_steps);
-  if (topic.empty()) return;
-  index_.expire(topic);
-  write(topic, index_.version_of(topic), nullptr, {});
+  constexpr std::size_t expired_per_sweep = 256;
+  for (std::size_t i = 0; i < expired_per_sweep; ++i) {
+    const Bytes topic = index_.find_expired(context_.store_now, sweep_steps);
+    if (topic.empty()) return;
+    index_.expire(topic);
+    write(topic, index_.version_of(topic), nullptr, {});
+  }
 }
 
 // What was visible and found no room is tried again, so that a start finds what readers saw.

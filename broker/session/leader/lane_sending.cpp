@@ -50,6 +50,7 @@ void LaneQueues::end_turn() {
     parts_.filters.go_on(lane, *session);
     if (session->group) parts_.groups.dispatch(lane, *session);
     if (session->connection != 0 && !has_stopped_) pump(lane, *session);
+    if (!context_.settings.default_expiries.empty()) parts_.expiry.drop_expired(lane, *session);
     if (context_.settings.drop_oldest) drop_oldest(lane, *session);
     send_deferred(*session);
     if (!session->lent.empty() && session->connection != 0) parts_.groups.settle_lent(*session);

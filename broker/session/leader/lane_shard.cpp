@@ -304,6 +304,7 @@ void LaneShard::on_time(Instant now, StoreMillis store_now, WallMillis wall) {
   parts_->rows.shrink_spares();
   if (context_.units.failing()) return;  // It would fail at once, and be due again at once.
   while (const auto next = context_.dues.take(store_now)) due(*next);
+  parts_->expiry.sweep();
   parts_->retained.expire();
   parts_->retained.forget_cleared();
   context_.notify(&DeviceEvents::on_tick);

@@ -95,6 +95,7 @@ struct LaneState::Applier {
       entry.journal_number = journal_number;
       entry.size = static_cast<std::uint32_t>(view.payload.size() + view.topic.size());
       entry.options = reference.options;
+      entry.note_lifetime(view);
       const bool taken = session->group ? session->group->has_taker() : session->connection != 0;
       const bool soon = session->queue.bytes() < in_flight_bytes_max;
       if (taken && soon) entry.message = message;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/mqtt/gateway_protocol.hpp"
 #include "storage/base/byte_reader.hpp"
 #include "storage/base/byte_writer.hpp"
 #include "storage/base/check.hpp"
@@ -22,8 +23,10 @@ Bytes encode_page(const std::vector<QueueEntry>& entries, std::size_t page_bytes
     out.u64(each.journal_number);
     out.u32(each.size);
     out.u32(each.ids);
+    out.u32(each.expires_s);
     out.u8(each.options);
     out.u8(static_cast<std::uint8_t>(each.state));
+    out.u8(each.is_drop_notice ? 1 : 0);
   }
   NARU_CHECK(page.size() == entries.size() * QueueEntries::stored_entry_bytes);
   page.resize(page_bytes);
@@ -37,13 +40,21 @@ std::vector<QueueEntry> decode_page(BytesView page) {
     each.journal_number = in.u64();
     each.size = in.u32();
     each.ids = in.u32();
+    each.expires_s = in.u32();
     each.options = in.u8();
     each.state = static_cast<QueueEntry::State>(in.u8());
+    each.is_drop_notice = in.u8() != 0;
   }
   return entries;
 }
 
 }  // namespace
+
+void QueueEntry::note_lifetime(const storage::MessageView& view) {
+  const StoreMillis seconds = (view.expires_at + 999) / 1000;
+  expires_s = seconds > UINT32_MAX ? 0 : static_cast<std::uint32_t>(seconds);
+  is_drop_notice = mqtt::is_drop_notice(view.properties, view.payload);
+}
 
 std::size_t QueueEntries::loaded() const {
   std::size_t count = front_.size() - head_ + tail_->back.size();

@@ -23,17 +23,23 @@ namespace naru::broker {
 struct QueueEntry {
   enum class State : std::uint8_t { waiting, sent, releasing, released, done };
 
+  // Sets `expires_s` and `is_drop_notice`, so that QueueExpiry need not read the message.
+  void note_lifetime(const storage::MessageView& view);
+  bool has_expired(StoreMillis now) const { return expires_s != 0 && expires_s <= now / 1000; }
+
   std::uint64_t journal_number = 0;
   storage::MessageRef message;  // Empty when only the journal has it.
   std::uint32_t size = 0;       // Bytes that count for the session's limit.
   std::uint32_t ids = 0;        // Place in the list of subscription id lists; 0 = none.
+  std::uint32_t expires_s = 0;  // In seconds of store time, rounded up; 0 = never.
   std::uint8_t options = 0;     // As in storage::Reference.
   State state = State::waiting;
+  bool is_drop_notice = false;
 };
 
 class QueueEntries {
  public:
-  static constexpr std::size_t stored_entry_bytes = 18;
+  static constexpr std::size_t stored_entry_bytes = 23;
   static constexpr std::size_t loaded_pages_max = 4;
 
   bool empty() const { return front_.empty(); }

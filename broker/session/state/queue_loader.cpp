@@ -5,21 +5,23 @@
 namespace naru::broker {
 
 void QueueLoader::add(const LaneState& lane, Session& session, const storage::Reference& reference,
-                      std::uint64_t journal_number, const storage::Origin& origin,
+                      std::uint64_t journal_number, const storage::MessageView& message,
                       std::size_t bytes) {
   SessionQueue& queue = session.queue;
   if (reference.number <= queue.acked_through()) return;
   if ((reference.options & lent_flag) != 0) {
-    session.lent[reference.number] = {place_of(origin)};
+    session.lent[reference.number] = {place_of(message.origin)};
   }
   if (reference.number <= queue.last()) {
     queue.at(reference.number).journal_number = journal_number;
+    queue.at(reference.number).note_lifetime(message);
     return;
   }
   Position position{{}, reference.subscription_ids};
   position.entry.journal_number = journal_number;
   position.entry.size = static_cast<std::uint32_t>(bytes);
   position.entry.options = reference.options;
+  position.entry.note_lifetime(message);
   if (reference.number == queue.last() + 1) {
     append(session, reference.number, std::move(position), lane.queue_pages());
     return;

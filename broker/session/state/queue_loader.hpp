@@ -26,7 +26,7 @@ class QueueLoader {
  public:
   // Call in journal order, after the session's cursor is applied.
   void add(const LaneState& lane, Session& session, const storage::Reference& reference,
-           std::uint64_t journal_number, const storage::Origin& origin, std::size_t bytes);
+           std::uint64_t journal_number, const storage::MessageView& message, std::size_t bytes);
 
   // Appends the positions that arrived early. Before each one, `skip_to` must mark the positions
   // in front of it that the journal lacks.

@@ -249,7 +249,7 @@ class Loader {
         view.topic.size() + (lender != 0 ? lent_bytes_[lender] : view.payload.size());
     for (const Reference& reference : part.references) {
       Session* const session = lane.find_session(reference.session);
-      if (session != nullptr) queues_.add(lane, *session, reference, number, view.origin, bytes);
+      if (session != nullptr) queues_.add(lane, *session, reference, number, view, bytes);
     }
   }
 
