@@ -44,6 +44,7 @@ double some_commands(std::uint64_t seed) {
 
 ClusterSimulation::ClusterSimulation(SimOptions options) : options_(options), rng_(options.seed) {
   weather_ = some_weather(rng_);
+  weather_.has_default_expiry = has_default_expiry(options.seed);
   const bool is_drill = options.time != Duration{0};  // Which has every kind of fault.
   if (is_drill) weather_.publish = calm_publish;
   history_.settled_after = Seconds{60};
@@ -83,6 +84,7 @@ ClusterSimulation::ClusterSimulation(SimOptions options) : options_(options), rn
     if (stores_telemetry_) member.options.rules = telemetry_rules();
     if (has_devices(options.seed)) turn_devices_on(member.options);
     if (has_mappings(options.seed)) turn_mappings_on(member.options);
+    if (weather_.has_default_expiry) turn_default_expiry_on(member.options);
     member.options.settings.planted = options.planted;
     member.options.settings.clears_kept = 2'000;
     if (options.seed % 3 == 0) member.options.settings.beat_ms = 100;

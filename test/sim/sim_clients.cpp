@@ -102,6 +102,10 @@ void SimClients::scan() {
   }
 }
 
+void turn_default_expiry_on(SimNodeOptions& options) {
+  options.settings.default_expiries = {{"load/+/1", 2}, {"state/+/1", 2}, {"both/+/1", 2}};
+}
+
 void SimClients::publish(Actor& actor, Instant now) {
   const bool both = actor.kind == Kind::both;
   const bool retained = rng_.chance(weather_.retain);
@@ -117,6 +121,7 @@ void SimClients::publish(Actor& actor, Instant now) {
   if (actor.client.options().version == Version::v5 && !message.clear && rng_.chance(0.05)) {
     message.expiry = static_cast<std::uint32_t>(1 + rng_.below(3));
   }
+  message.expires_by_default = weather_.has_default_expiry && topic.ends_with("/1");
   actor.client.publish(message, now);
 }
 

@@ -18,6 +18,11 @@
 
 namespace naru::test {
 
+inline bool has_default_expiry(std::uint64_t seed) { return seed % 7 == 6; }
+// The crowd's messages expire after two seconds if their topic ends with "/1". The crowd must know
+// that, through Weather::has_default_expiry.
+void turn_default_expiry_on(SimNodeOptions& options);
+
 class SimClients {
  public:
   SimClients(std::size_t count, const Weather& weather, History& history, Rng rng);

@@ -27,7 +27,8 @@ struct Weather {
   double stall = 0.01;     // Per link and step: nothing arrives for a while.
   double half_open = 0.5;  // Of cuts: the broker does not notice at once.
   double unsubscribe = 0.0;
-  double clean_start = 0.0;  // Of reconnects of those that could go on.
+  double clean_start = 0.0;         // Of reconnects of those that could go on.
+  bool has_default_expiry = false;  // See turn_default_expiry_on().
 };
 // Has some of the faults, so that those behind a frequent one are met too.
 Weather some_weather(Rng& rng);

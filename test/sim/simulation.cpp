@@ -24,6 +24,8 @@ Simulation::Simulation(SimOptions options) : options_(options), rng_(options.see
   node_options_.rules = telemetry_rules();
   if (has_devices(options.seed)) turn_devices_on(node_options_);
   if (has_mappings(options.seed)) turn_mappings_on(node_options_);
+  weather_.has_default_expiry = has_default_expiry(options.seed);
+  if (weather_.has_default_expiry) turn_default_expiry_on(node_options_);
   node_options_.settings.planted = options.planted;
   node_options_.settings.retained_step = 2;  // Few messages, many steps.
   history_.settled_after = Seconds{60};      // Slow and full disks: its next CONNACK tells.

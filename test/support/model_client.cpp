@@ -267,7 +267,7 @@ void ModelClient::send_publish(Outgoing& entry, Instant now) {
   sent.flags = bits({{repeated, flag::dup},
                      {publish.retain, flag::retain},
                      {publish.clear, flag::cleared},
-                     {publish.expiry.has_value(), flag::may_expire}});
+                     {publish.expiry.has_value() || publish.expires_by_default, flag::may_expire}});
   history_.add(sent);
 }
 

@@ -44,6 +44,7 @@ struct ModelPublish {
   std::optional<std::uint32_t> expiry;  // Seconds; MQTT 5.
   std::size_t size = 0;                 // At least the identity is written.
   Bytes body = {};                      // Written instead, where not empty.
+  bool expires_by_default = false;      // Set if the broker gives it an expiry.
 };
 
 struct ModelSubscribe {
