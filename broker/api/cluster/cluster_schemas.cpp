@@ -89,6 +89,11 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::cluster_sche
     reasons![str] Why it is not ready)"},
   {"Reloaded", "The configuration was reloaded", R"(
     problems![str] Notices about the files)"},
+  {"DefaultExpiries", "The lines of default_message_expiry", R"(
+    defaults![DefaultExpiry] In their order; the first that matches a topic decides)"},
+  {"DefaultExpiry", "The expiry of queued and retained messages that state none", R"(
+    filter!str A topic filter
+    expires_s!int? Seconds; null if the messages never expire)"},
   {"Node", "A member of the cluster", R"(
     number!int The number that other routes use for it
     node!str Its permanent id

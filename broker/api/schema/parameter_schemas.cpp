@@ -78,6 +78,7 @@ constexpr auto parameter_rows = std::to_array<ParameterSchema>({
   {"to", "int", "A time of receipt in Unix milliseconds", "rewindSink", true},
   {"to", "str", "The last time of the range, in Unix milliseconds or ISO 8601"},
   {"token_id", "str", "Only the token with this id, and no other of the same name"},
+  {"topic", "str", "Only the line that decides for this topic", "listDefaultExpiries"},
   {"topic", "str", "A topic: list only the filters that match it, or explain its delivery"},
   {"trip", "str", "Only this kind of trip"},
   {"version", "int", "Wait until the command's version exceeds this"},

@@ -24,6 +24,7 @@ GET /v1/streams/s/records?from=latest&until=&consumer=c&limit=1&wait=0&messages=
 DELETE /v1/streams/s/records?local=true
 GET /v1/streams/s/lanes?since=1
 GET /v1/streams/s/consumers?local=true
+GET /v1/config/message-expiry?topic=a
 GET /v1/rules?local=true
 POST /v1/rules/r/enable?local=true&changed_at=1
 POST /v1/rules/r/disable?local=true&changed_at=1

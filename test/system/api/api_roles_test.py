@@ -25,6 +25,7 @@ ROUTES_BY_ROLE = {
         GET /v1/clients/{client_id}/flapping
         GET /v1/clients/{client_id}/refusal
         GET /v1/commands
+        GET /v1/config/message-expiry
         GET /v1/devices
         GET /v1/devices/{device}
         GET /v1/devices/{device}/commands

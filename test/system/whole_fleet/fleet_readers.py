@@ -462,6 +462,7 @@ def cluster(read, model):
 
 @reader
 def references(read, _model):
+    assert read.get("config/message-expiry") == {"defaults": []}
     assert "/v1/devices" in read.get("openapi.json")["paths"]
     read.text("config check", read.node.config_file)
     assert "last-state" in read.text("config dump", read.node.config_file)
