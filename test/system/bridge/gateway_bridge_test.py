@@ -541,6 +541,22 @@ def test_a_report_that_the_pi_drops_fails_guards(
     assert (stored_numbers(centre), pi.records("dead-letter")) == (numbers, [])
 
 
+def test_a_default_expiry_empties_the_queue_and_fails_guards(centre, link, start_pi, join):
+    report(centre, "car1", speed=0)
+    pi = start_pi(link.port, settings="default_message_expiry # 1s")
+    link.uplink.clear()
+    sensor = join(pi.restart())
+    for dropped in (300, 600):  # The second time, a drop notice is first in the queue.
+        for _ in range(300):
+            sensor.publish("vehicles/car1/telemetry", '{"speed": 80}', 1)
+        wait_until(lambda dropped=dropped: pi.counter("dropped_expired") == dropped, 40)
+    link.uplink.set()
+    wait_until(lambda: "naru-dropped" in centre.log(), 40)
+    wait_until(lambda: not pi.session("local.car1")["queued"])
+    send_command(centre, "car1", "c", guard=STOPPED)
+    await_command(centre, "car1", "c", "rejected")
+
+
 def test_a_guarded_command_crosses_a_slow_link_while_reports_flow(centre, link, pi, join):
     report(centre, "car1", speed=0)
     program, sensor = take_commands(join(pi, V5, "car1")), join(pi)
