@@ -91,6 +91,9 @@ Answer dispatch(Call call, AuditLog* audit) {
   if (steps.before != nullptr) {
     if (auto refusal = steps.before(call.request)) co_return std::move(*refusal);
   }
+  if (steps.before_call != nullptr) {
+    if (auto refusal = steps.before_call(call)) co_return std::move(*refusal);
+  }
   if (!malformed) {
     auto limiting = apply_token_limits(&call, &row);
     std::optional<HttpResponse> forbidden = co_await std::move(limiting);

@@ -23,7 +23,8 @@ constexpr BytesView deletion_scope_names =
 constexpr BytesView aws_scope_names =
     "thingName shadowName expectedVersion messageExpiry targets certificateId templateName";
 // A change that ignores one of these parameters does no more than it was asked to.
-constexpr BytesView harmless_parameters = "wait sort signals payloads messages reason force guest";
+constexpr BytesView harmless_parameters =
+    "wait sort signals payloads messages reason force guest all";
 // An empty value, as an unset variable gives it, would select all nodes or the classic shadow.
 constexpr BytesView nonempty_parameters = "local shadow";
 

@@ -37,8 +37,11 @@ struct RoutePolicy {
   // Returns the key of the lane whose leader must answer, or an empty string if any node can.
   BytesView (*key)(const HttpRequest&) = nullptr;
   Merge merge = nullptr;  // Of a list that every lane has a part of.
-  // These run only on the node that the client asked. The first can refuse or rewrite the request.
+  // The next three run only on the node that the client asked. This one can refuse or rewrite the
+  // request.
   std::optional<HttpResponse> (*before)(HttpRequest&) = nullptr;
+  // Like `before`, for a check that depends on the broker's behaviour.
+  std::optional<HttpResponse> (*before_call)(Call&) = nullptr;
   Answer (*after)(Call, HttpResponse) = nullptr;
   // Returns an error if the request needs a later format version.
   Result<void> (*feature)(const HttpRequest&, FormatVersion) = nullptr;

@@ -42,6 +42,7 @@ enum class Difference : std::uint8_t {
   qos0_writes_deferred,      // With `profile pi`, QoS 0 messages reach the disk within 30 seconds.
   free_bytes_count,          // The default disk thresholds also consider the free bytes.
   tls_files_watched,         // A changed certificate, key, CA or CRL is loaded without a reload.
+  erasure_needs_all,         // An erasure without a range is refused unless it has all=true.
 };
 
 struct DifferenceRow {
@@ -75,6 +76,7 @@ inline constexpr auto behaviour_table = [] {
       {Difference::qos0_writes_deferred, release_0_5, newest_behaviour},
       {Difference::free_bytes_count, release_0_5, newest_behaviour},
       {Difference::tls_files_watched, release_0_5, newest_behaviour},
+      {Difference::erasure_needs_all, release_0_5, newest_behaviour},
   });
 }();
 

@@ -3,6 +3,7 @@
 // DELETE /v1/devices/DEVICE
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <utility>
 
 #include "broker/api/call/ask.hpp"
 #include "broker/api/call/lane_calls.hpp"
@@ -14,6 +15,7 @@
 #include "broker/session/context/device_names.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/date_alone.hpp"
+#include "storage/base/behaviour_table.hpp"
 #include "storage/base/limits.hpp"
 #include "storage/base/log.hpp"
 #include "storage/kv/kv_store.hpp"
@@ -39,11 +41,11 @@ Result<storage::ErasureScope> read_erasure_scope(const HttpRequest& request) {
   if (!request.body.empty())
     return invalid("an erasure takes no body, so give from and to in the query");
   if (query.empty() && request.target.find('?') != Bytes::npos)
-    return invalid("the query is empty, so give from and to or omit the '?'");
+    return invalid("the query is empty, so give from and to, or all=true");
   for (const auto& [name, value] : query) {
     if (name != "from" && name != "to" && name != "any_key")
       return invalid("query parameter '" + name.substr(0, 80) +
-                     "' is not one of from, to and any_key");
+                     "' is not one of from, to, all and any_key");
     if (value.empty()) return invalid("query parameter '" + name + "' is empty");
   }
   if (query.contains("from") != query.contains("to"))
@@ -59,6 +61,22 @@ Result<storage::ErasureScope> read_erasure_scope(const HttpRequest& request) {
   storage::ErasureScope scope{request.path[2], times->from, times->to, *any_key};
   if (query.contains("to") && scope.is_whole()) --scope.to;  // A range never ends the session.
   return scope;
+}
+
+// Removes `all` from the request, because a node of an earlier release would refuse it. Returns
+// nothing if the request has none.
+Result<std::optional<bool>> take_all_parameter(HttpRequest& request) {
+  if (!request.query.contains("all")) return std::optional<bool>{};
+  const Bytes value{text_parameter(request.query, "all")};
+  const auto target = parse_target(request.target);
+  if ((value != "true" && value != "false") || (target && target->conflicting.contains("all")))
+    return Error{Errc::invalid,
+                 "query parameter 'all' must be either true or false; nothing was erased"};
+  request.target.resize(std::min(request.target.find('?'), request.target.size()));
+  for (const auto& [name, other] : std::exchange(request.query, {})) {
+    if (name != "all") set_parameter(request, name, other);
+  }
+  return std::optional{value == "true"};
 }
 
 bool has_room_for_erasure(const storage::KvStore& store, LaneId lane) {
@@ -104,9 +122,19 @@ HttpResponse report_erasure(const storage::ErasureScope& scope, Json answer,
 
 }  // namespace
 
-std::optional<HttpResponse> check_erasure(HttpRequest& request) {
+std::optional<HttpResponse> check_erasure(Call& call) {
+  HttpRequest& request = call.request;
+  const Result<std::optional<bool>> all = take_all_parameter(request);
+  if (!all) return refuse(all.error());
   const auto scope = read_erasure_scope(request);
   if (!scope) return refuse(scope.error());
+  const bool is_implied = !applies(call.control->behaviour(), Difference::erasure_needs_all);
+  if (!scope->is_whole() && all->value_or(false))
+    return refuse(400,
+                  "all=true contradicts from and to, so omit one or the other; nothing was erased");
+  if (scope->is_whole() && !all->value_or(is_implied))
+    return refuse(
+        400, "an erasure needs from and to, or all=true for the whole device; nothing was erased");
   if (scope->any_key && !request.grant.devices.empty() && request.grant.devices != "*")
     return refuse(
         403, "any_key can erase the records of other devices; use a token for the whole fleet");

@@ -26,6 +26,7 @@ constexpr auto parameter_rows = std::to_array<ParameterSchema>({
   {"acknowledged", "bool", "Only those that are acknowledged, or only the others"},
   {"after", "str", "The `next` of the previous page"},
   {"alert", "str", "Only this alert"},
+  {"all", "bool", "Erase the whole device. From behaviour 0.5 on, required without `from` and `to`", "eraseDevice"},
   {"any_key", "bool", "Also erase the records that the device has published under other keys"},
   {"bbox", "str", "Only shapes in WEST,SOUTH,EAST,NORTH, in degrees"},
   {"client", "str", "Only this client"},

@@ -46,7 +46,7 @@ def test_only_the_client_that_keeps_reconnecting_is_named(start_broker, join):
     warning = await_warning(node, "client 'sensor' has connected 20 times")
     assert node.status()["warnings"] == [warning]
     assert "reconnects all the time" in run_naru(node, "clients", "explain", "sensor").stdout
-    assert node.api("DELETE", "/v1/devices/sensor")[0] == 200
+    assert node.api("DELETE", "/v1/devices/sensor?all=true")[0] == 200
     assert flapping(node, "sensor") is None
     wait_until(lambda: not node.status()["warnings"], 30, "the end of the warning")
 

@@ -261,7 +261,7 @@ def test_a_refusal_is_shown_through_every_node(start_cluster, join, tmp_path):
     assert (refusal["count"], refusal["user"]) == (2, "car1")
     assert refusal["cause"] in run_naru(nodes[2], "clients", "explain", "car1").stdout
     assert refusal["cause"] in run_naru(nodes[2], "devices", "show", "car1").stderr
-    assert nodes[2].api("DELETE", "/v1/devices/car1")[0] == 200
+    assert nodes[2].api("DELETE", "/v1/devices/car1?all=true")[0] == 200
     assert nodes[2].get("/v1/clients/car1/refusal") == {"refusal": None}
 
 

@@ -190,9 +190,9 @@ def test_an_erasure_finds_what_its_device_has_published_over_https(start_broker,
         return [len(broker.records(each)) for each in ("log", "dead-letter", "orders")]
 
     assert counts() == [2, 2, 2]
-    erased = broker.api("DELETE", "/v1/devices/car")[1]["erased"]
+    erased = broker.api("DELETE", "/v1/devices/car?all=true")[1]["erased"]
     assert counts() == [1, 1, 2] and (erased["records"], erased["retained_messages"]) == (2, 1)
-    assert broker.api("DELETE", "/v1/devices/car?any_key=true")[0] == 200
+    assert broker.api("DELETE", "/v1/devices/car?all=true&any_key=true")[0] == 200
     assert counts() == [1, 1, 1]
     [record] = broker.records("log")
     assert record["key"] == "van"

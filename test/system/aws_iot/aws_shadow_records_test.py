@@ -108,8 +108,8 @@ def test_a_publish_of_the_api_under_a_rule_without_a_key_can_be_erased(start_bro
     body = {"topic": "cars/car", "payload": "alice", "qos": 1}
     assert broker.api("POST", "/v1/publish", body)[0] == 200
     wait_until(lambda: "alice" in str(broker.records("audit")) and broker.records("inbox"))
-    left = broker.api("DELETE", "/v1/devices/car?any_key=true")[1]["left"]
+    left = broker.api("DELETE", "/v1/devices/car?all=true&any_key=true")[1]["left"]
     assert "alice" not in str(broker.records("audit"))
     assert "topic_keys" in [each["kind"] for each in left]
-    assert broker.api("DELETE", "/v1/devices/cars%2Fcar")[0] == 200
+    assert broker.api("DELETE", "/v1/devices/cars%2Fcar?all=true")[0] == 200
     assert broker.records("inbox") == []

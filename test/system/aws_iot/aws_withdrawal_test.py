@@ -133,7 +133,7 @@ def test_each_acknowledged_update_has_a_record_that_an_erasure_finds(start_broke
             car.await_kind(Kind.PUBACK)
         broker.crash_and_restart()
     wait_until(lambda: len(broker.records("docs")) == 30, 30, "a record of each version")
-    assert broker.api("DELETE", "/v1/devices/car")[1]["erased"]["records"] >= 30
+    assert broker.api("DELETE", "/v1/devices/car?all=true")[1]["erased"]["records"] >= 30
     assert broker.records("docs") == []
 
 
@@ -144,7 +144,7 @@ def test_a_program_is_part_of_its_device(start_broker, fleet, join):
         join(broker, V5, name).publish("log", name, 1)
     body = {"match": "car*", "command": {"name": "job:x"}, "dry_run": True}
     assert broker.api("POST", "/v1/campaigns", body)[1]["devices"] == 1
-    assert broker.api("DELETE", "/v1/devices/car")[0] == 200
+    assert broker.api("DELETE", "/v1/devices/car?all=true")[0] == 200
     assert broker.records("log") == []
     wait_until(lambda: broker.is_disconnected("car-ota"))
 

@@ -5,6 +5,7 @@ Run it as replicated_fixture.py is run.
 
 import contextlib
 
+from cluster_actions import naru
 from feature_fixture import write_archives
 from format_3_fixture import STEM, publish_report
 from store_fixture import connect
@@ -37,7 +38,7 @@ def write_alerts(node):
             for speed, lat, lon in ((30, 37.999, 127), (70, 38.001, 127), (50, 0, 0)):
                 publish_report(car, {"speed": speed, "lat": lat, "lon": lon})
     change(node, "POST", "devices/car/alerts/stolen/acknowledge")
-    change(node, "DELETE", "devices/erased")
+    naru(node, "devices", "erase", "erased", "--all", "--yes")
 
 
 def use_alerts(node):

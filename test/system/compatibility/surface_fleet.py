@@ -89,7 +89,8 @@ def observe_tags_and_erasure(observer, node):
         "GET /v1/devices?tag=status=free&where=speed%3D0&signals=speed",
         (f"POST {CAR}/commands", {"name": "stop", "guard": WAITING_GUARD}),
         "GET /v1/devices/{waiting}/commands/{stop}", "GET /v1/tokens",
-        f"DELETE {CAR}?from=2020-01-01T00:00Z&to=2020-01-02T00:00Z", "DELETE /v1/devices/{rented}",
+        f"DELETE {CAR}?from=2020-01-01T00:00Z&to=2020-01-02T00:00Z",
+        "DELETE /v1/devices/{rented}?all=true",
         ("devices erase", "unfit", "--all", "--yes"))
     observer.naru(node, "devices erase", "car", "--all", case="without --yes")
 

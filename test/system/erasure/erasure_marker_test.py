@@ -286,7 +286,8 @@ def test_the_rules_decide_whose_a_published_message_is(start_broker, join):
     node = start_broker("", DEFAULT_SECTIONS + rules + "\nstream audit\n")
     join(node, client_id="2").publish("orders/car", "{}", 1, retain=True)
     call(node, "POST", "publish", {"topic": "fleet/car/door/2", "payload": MARKER, "qos": 1})
-    assert left_names(call(node, "DELETE", "devices/2")) == {"retained_messages": ["orders/car"]}
+    answer = call(node, "DELETE", "devices/2?all=true")
+    assert left_names(answer) == {"retained_messages": ["orders/car"]}
     assert MARKER in str(node.records("audit"))
 
 
@@ -323,7 +324,7 @@ def test_an_erased_car_leaves_its_alerts_and_campaigns_and_hears_nothing(start_b
     let_quiet(car)
     pager.subscribe("$events/alerts/#", 1)
 
-    call(node, "DELETE", "devices/car")
+    call(node, "DELETE", "devices/car?all=true")
     assert [each.kind for each in car.expect_closed()] == [Kind.DISCONNECT]
     event = json.loads(pager.take().payload)
     assert (event["device"], event["event"], event["reason"]) == ("car", "cleared", "device_erased")

@@ -54,7 +54,7 @@ def report(client, device, note, **more):
     client.publish(f"vehicles/{device}/telemetry", json.dumps({"note": note, **more}), 1)
 
 
-def erase(node, device=CAR, query=""):
+def erase(node, device=CAR, query="?all=true"):
     status, answer = node.api("DELETE", f"/v1/devices/{device}{query}")
     assert status == 200, answer
     return answer
@@ -198,11 +198,11 @@ def test_only_any_key_erases_what_a_gateway_has_sent_for_others(broker, join):
     report(join(broker), "trailer", "direct")
     gateway.publish("status/trailer", "parked", 1, retain=True)
     limited = client_of(broker, devices="gateway")
-    limited.delete("/v1/devices/gateway?any_key=true").error(403)
-    limited.delete("/v1/devices/trailer").error(403)
-    limited.delete("/v1/devices/gateway").expect()
+    limited.delete("/v1/devices/gateway?all=true&any_key=true").error(403)
+    limited.delete("/v1/devices/trailer?all=true").error(403)
+    limited.delete("/v1/devices/gateway?all=true").expect()
     assert len(of_key(broker, "trailer")) == 2 and broker.get("/v1/retained")["retained"]
-    erase(broker, "gateway", "?any_key=true")
+    erase(broker, "gateway", "?all=true&any_key=true")
     assert [each["sequence"] for each in of_key(broker, "trailer")] == [2]
     assert broker.get("/v1/retained")["retained"] == []
 
@@ -301,7 +301,8 @@ def test_scrubs_beside_writes_keep_all_other_records(start_cluster, join):
                 if device == NEIGHBOR:
                     kept.append(note)
             assert {client.expect(Kind.PUBACK).code for _ in range(10)} <= {0, 0x10}
-        erase(nodes[round_number % 3], query=f"?from=0&to={now()}" if round_number % 2 else "")
+        query = f"?from=0&to={now()}" if round_number % 2 else "?all=true"
+        erase(nodes[round_number % 3], query=query)
         let_pass(round_number % 3)
     for node in nodes:
         wait_until(lambda node=node: "store_scrubbed" in node.log(10**7), 60)

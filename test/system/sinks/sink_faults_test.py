@@ -143,7 +143,7 @@ def erased_while_refused(target, broker, devices):
         devices.send(broker, ROUND)
         await_error(broker)
         naru(broker, "sinks", "pause", "main")
-        assert broker.api("DELETE", "/v1/devices/erased")[0] == 200
+        assert broker.api("DELETE", "/v1/devices/erased?all=true")[0] == 200
         wait_until(lambda: "store_scrubbed" in broker.log(), 60, "the scrub")
     naru(broker, "sinks", "resume", "main")
 
@@ -285,7 +285,7 @@ def test_an_erasure_leaves_no_dead_letter_of_a_flood(destination, start_broker, 
         with paused(broker):
             send(join(broker), "erased", range(2000))
         wait_until(lambda: sink(broker)["dead_letters"], 60, "a dead letter")
-        assert broker.api("DELETE", "/v1/devices/erased")[0] == 200
+        assert broker.api("DELETE", "/v1/devices/erased?all=true")[0] == 200
         await_drained(broker)
     assert broker.records("dead-letter") == []
 

@@ -215,7 +215,7 @@ def add_used_car(fleet):
 def erase_car(fleet):
     car = add_used_car(fleet)
     fleet.send_command(car)
-    fleet.site.call("DELETE", f"/v1/devices/{car.name}")
+    fleet.site.call("DELETE", f"/v1/devices/{car.name}?all=true")
     fleet.clients.pop(car.name).link.drop()
     del fleet.model.devices[car.name]
     fleet.model.erased_devices.add(car.name)

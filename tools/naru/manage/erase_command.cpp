@@ -38,6 +38,18 @@ std::string describe_erasure(const Json& answer) {
   return text;
 }
 
+// A broker of 0.4.0 or earlier refuses `all`, and erases the whole device without it.
+Result<Json> request_erasure(ControlClient& broker, const std::string& path, bool is_whole) {
+  const auto request = [&](const char* more) {
+    return broker.call({.method = "DELETE", .path = path + more, .limit = cluster_change_time});
+  };
+  if (!is_whole) return request("");
+  Result<Json> answer = request("&all=true");
+  if (answer || answer.error().text.find("parameter 'all' is not one of") == std::string::npos)
+    return answer;
+  return request("");
+}
+
 Outcome run_erase(ControlClient& broker, bool json, const EraseOptions& options) {
   if (!options.all && options.from.empty())
     return Error{Errc::invalid,
@@ -63,7 +75,7 @@ Outcome run_erase(ControlClient& broker, bool json, const EraseOptions& options)
     print_error(what + " would be erased permanently; nothing was done without --yes");
     return ExitCode::not_done;
   }
-  const auto erased = broker.call({.method = "DELETE", .path = path, .limit = cluster_change_time});
+  const auto erased = request_erasure(broker, path, options.all);
   if (!erased) return erased.error();
   const bool was_known = erased->value("known", false);
   if (json) {

@@ -53,7 +53,7 @@ function EraseDialog({ id, onErased, onClose }: Props & { onClose: () => void })
   const isWhole = values.scope === "all";
   const [anyKey, setAnyKey] = useState(false);
   const erase = async () => {
-    const query = { ...(isWhole ? {} : parseTimes(values)), any_key: anyKey };
+    const query = { ...(isWhole ? { all: true } : parseTimes(values)), any_key: anyKey };
     onErased(await call<Erasure>("DELETE", path(["devices", id], query)));
   };
   return (
