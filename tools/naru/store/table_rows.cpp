@@ -46,6 +46,11 @@ void describe_row(const broker::MappedRow& row, Json& out) {
   out["mapping"] = text_or_base64(row.mapping);
 }
 
+void describe_row(const broker::ServedRow& row, Json& out) {
+  out["program"] = text_or_base64(row.program);
+  out["online"] = row.is_online;
+}
+
 void describe_row(const broker::TimedGuard& row, Json& out) {
   describe_row(row.guard, out);
   out["for_s"] = row.guard.for_s;
