@@ -8,7 +8,9 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 
+#include "broker/session/front/client_moves.hpp"
 #include "storage/base/clock.hpp"
 
 namespace naru::broker {
@@ -35,6 +37,8 @@ struct BalanceLease {
   StoreMillis began_at = 0;
   StoreMillis expires_at = 0;
   std::size_t next_shard = 0;  // Rotates, so that all shards give up clients.
+  // Those of all nodes. It is replaced and never changed, because other shards read it.
+  std::shared_ptr<const MovedClients> moved = std::make_shared<MovedClients>();
 };
 
 }  // namespace naru::broker

@@ -20,6 +20,7 @@ namespace {
 constexpr std::uint64_t balance_rate_default = 20;
 constexpr std::uint64_t reconnect_seconds = 15;  // Longer than a will waits.
 constexpr unsigned balance_step_moments = 10;
+constexpr std::size_t moved_per_step_max = 5'000;  // Keeps a request to a peer small.
 
 // Returns an empty string unless the verdict is a failure.
 std::string balance_failure_of(BalancePlan::Verdict verdict) {
@@ -79,6 +80,7 @@ class BalanceRun {
     std::optional<std::uint64_t> before{};
     std::optional<ClientCounts> counts{};  // Empty if it did not answer the last count.
     std::uint64_t surplus = 0, disconnected = 0;
+    std::size_t told = 0;  // How much of moved_ it has got.
   };
 
   bool is_dry() const { return step_.run == 0; }
@@ -133,7 +135,7 @@ class BalanceRun {
     }
     if (is_dry()) co_return;
     log(Severity::notice, "clients_balanced",
-        {{"disconnected", disconnected_}, {"failure", failure_}});
+        {{"disconnected", moved_.size()}, {"failure", failure_}});
   }
 
   awaitable<void> disconnect_round() {
@@ -149,9 +151,9 @@ class BalanceRun {
         auto disconnecting = run_balance_step(call_.control, node.member, step);
         const BalanceAnswer answer = co_await std::move(disconnecting);
         check_answer(node, answer);
-        plan_.note_disconnected(answer.disconnected);
-        node.disconnected += answer.disconnected;
-        disconnected_ += answer.disconnected;
+        plan_.note_disconnected(answer.disconnected.size());
+        node.disconnected += answer.disconnected.size();
+        moved_.insert(moved_.end(), answer.disconnected.begin(), answer.disconnected.end());
       }
       // A round begins with a disconnect, so the last one of this round needs its full interval.
       const unsigned interval = plan_.is_round_over() ? 50 / rate_ : 0;
@@ -165,7 +167,10 @@ class BalanceRun {
     const Patience patience{call_.request, reconnect_seconds};
     while (true) {
       for (Node* const node : accepting_) {
-        auto counting = run_balance_step(call_.control, node->member, step_);
+        BalanceStep step = step_;
+        while (node->told < moved_.size() && step.moved.size() < moved_per_step_max)
+          step.moved.push_back(moved_[node->told++]);
+        auto counting = run_balance_step(call_.control, node->member, std::move(step));
         const BalanceAnswer answer = co_await std::move(counting);
         check_answer(*node, answer);
         node->counts = answer.counts;
@@ -180,7 +185,7 @@ class BalanceRun {
 
   Json report() const {
     Json nodes = Json::array();
-    std::uint64_t recent = 0;
+    std::uint64_t returned = 0;
     for (const Node& node : nodes_) {
       Json& json = nodes.emplace_back();
       json["number"] = node.member.number;
@@ -191,14 +196,14 @@ class BalanceRun {
       json["surplus"] = node.surplus;
       json["disconnected"] = node.disconnected;
       json["after"] = node.counts ? Json(node.counts->connections) : Json{};
-      if (node.counts) recent += node.counts->recent;
+      if (node.counts) returned += node.counts->returned;
     }
     return {{"balanced", is_even_},
             {"failure", failure_.empty() ? Json{} : Json(failure_)},
             {"dry_run", is_dry()},
             {"rate", rate_},
-            {"disconnected", disconnected_},
-            {"not_returned", disconnected_ - std::min(disconnected_, recent)},
+            {"disconnected", moved_.size()},
+            {"not_returned", moved_.size() - std::min<std::uint64_t>(moved_.size(), returned)},
             {"nodes", std::move(nodes)}};
   }
 
@@ -207,8 +212,8 @@ class BalanceRun {
   BalancePlan plan_;
   BalanceStep step_;  // The one that counts.
   std::vector<Node> nodes_;
-  std::vector<Node*> accepting_;  // Into nodes_, in the order of the plan's lists.
-  std::uint64_t disconnected_ = 0;
+  std::vector<Node*> accepting_;      // Into nodes_, in the order of the plan's lists.
+  std::vector<std::uint32_t> moved_;  // The checksum of each disconnected client.
   bool is_even_ = false;
   std::string failure_;  // Once it is set, the run ends.
 };

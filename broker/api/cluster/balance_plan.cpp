@@ -57,7 +57,7 @@ BalancePlan::Verdict BalancePlan::begin_round(const Nodes& nodes) {
   round_size_ = std::min({std::reduce(pending_.begin(), pending_.end()), round_max_,
                           std::max(first_round_size, total_)});
   taken_ = disconnected_ = 0;
-  recent_before_ = sum_of_counts(nodes, &ClientCounts::recent);
+  returned_before_ = sum_of_counts(nodes, &ClientCounts::returned);
   if (round_size_ != 0) return Verdict::disconnect;
   return in_vain_ == 0 ? Verdict::nothing_to_move : Verdict::came_back;
 }
@@ -73,8 +73,8 @@ BalancePlan::Shares BalancePlan::take(std::uint64_t count) {
 }
 
 std::uint64_t BalancePlan::missing(const Nodes& nodes) const {
-  const std::uint64_t recent = sum_of_counts(nodes, &ClientCounts::recent);
-  const std::uint64_t arrived = recent - std::min(recent, recent_before_);
+  const std::uint64_t returned = sum_of_counts(nodes, &ClientCounts::returned);
+  const std::uint64_t arrived = returned - std::min(returned, returned_before_);
   return disconnected_ - std::min(disconnected_, arrived);
 }
 

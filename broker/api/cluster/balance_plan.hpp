@@ -52,7 +52,7 @@ class BalancePlan {
   // Of the present round:
   Shares pending_;
   std::uint64_t round_size_ = 0, taken_ = 0, disconnected_ = 0;
-  std::uint64_t recent_before_ = 0;
+  std::uint64_t returned_before_ = 0;
 };
 
 }  // namespace naru::broker

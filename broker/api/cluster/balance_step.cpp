@@ -13,38 +13,53 @@ namespace {
 
 constexpr std::uint64_t balance_step_seconds = 5;
 
+using Checksums = std::vector<std::uint32_t>;
+
 // Clients that lose nothing go first.
-awaitable<std::uint64_t> disconnect_cheapest(Control* control, std::uint64_t count) {
+awaitable<Checksums> disconnect_cheapest(Control* control, std::uint64_t count) {
   const StoreMillis since = control->balance_lease.began_at;
   const std::size_t first = control->balance_lease.next_shard++, shards = control->shards();
-  std::uint64_t done = 0;
-  for (std::size_t turn = 0; turn < 2 * shards && done < count; ++turn) {
+  Checksums done;
+  for (std::size_t turn = 0; turn < 2 * shards && done.size() < count; ++turn) {
     const MoveCost cost = turn < shards ? MoveCost::nothing : MoveCost::live_messages;
-    const auto left = static_cast<std::size_t>(count - done);
-    Question<std::size_t> question = [since, cost, left](ShardCore& core) {
-      return move_clients(core.front(), left,
-                          [&](const Connection& c) { return move_cost(c, since) == cost; });
+    const auto left = static_cast<std::size_t>(count - done.size());
+    Question<Checksums> question = [since, cost, left](ShardCore& core) {
+      Checksums chosen;
+      move_clients(core.front(), left, [&](const Connection& c) {
+        const bool is_chosen = move_cost(c, core.settings().fleet, since) == cost;
+        if (is_chosen) chosen.push_back(checksum_of_client(c));
+        return is_chosen;
+      });
+      return chosen;
     };
     const auto shard = static_cast<std::uint16_t>((first + turn) % shards);
-    auto asking = ask<std::size_t>(control, shard, std::move(question));
-    const std::size_t moved = co_await std::move(asking);
-    done += moved;
+    auto asking = ask<Checksums>(control, shard, std::move(question));
+    const Checksums moved = co_await std::move(asking);
+    done.insert(done.end(), moved.begin(), moved.end());
   }
   co_return done;
 }
 
 awaitable<ClientCounts> count_own_clients(Control* control, StoreMillis since) {
+  const std::shared_ptr<const MovedClients> moved = control->balance_lease.moved;
   ClientCounts counts;
   for (std::uint16_t shard = 0; shard < control->shards(); ++shard) {
-    Question<ClientCounts> question = [since, counts](ShardCore& core) {
+    Question<ClientCounts> question = [since, moved, counts](ShardCore& core) {
       ClientCounts sum = counts;
-      add_client_counts(core.front(), since, sum);
+      add_client_counts(core.front(), core.settings().fleet, since, *moved, sum);
       return sum;
     };
     auto asking = ask<ClientCounts>(control, shard, std::move(question));
     counts = co_await std::move(asking);
   }
   co_return counts;
+}
+
+void note_moved(BalanceLease& lease, const Checksums& moved) {
+  if (moved.empty()) return;
+  auto all = std::make_shared<MovedClients>(*lease.moved);
+  all->insert(moved.begin(), moved.end());
+  lease.moved = std::move(all);
 }
 
 awaitable<BalanceAnswer> run_own_balance_step(Control* control, BalanceStep step) {
@@ -57,6 +72,7 @@ awaitable<BalanceAnswer> run_own_balance_step(Control* control, BalanceStep step
     answer.state = State::in_other_run;
     answer.other_run_from = lease.node;
   } else if (step.disconnect == 0) {
+    note_moved(lease, step.moved);
     auto counting =
         count_own_clients(control, step.run == 0 ? control->store_now() : lease.began_at);
     answer.counts = co_await std::move(counting);
@@ -78,7 +94,8 @@ awaitable<BalanceAnswer> run_balance_step(Control* control, MemberFacts member, 
     const Json request{{"run", step.run},
                        {"from", step.from},
                        {"disconnect", step.disconnect},
-                       {"is_last", step.is_last}};
+                       {"is_last", step.is_last},
+                       {"moved", step.moved}};
     auto calling = call_node(
         control, member.number,
         make_request("POST", "/v1/internal/balance", dump(request), balance_step_seconds));
@@ -87,8 +104,8 @@ awaitable<BalanceAnswer> run_balance_step(Control* control, MemberFacts member, 
     if (response.status != 200 || !body.is_object()) co_return answer;
     const auto count = [&body](const char* name) { return body.value(name, std::uint64_t{0}); };
     answer = {static_cast<BalanceAnswer::State>(count("state")),
-              {count("connections"), count("movable"), count("recent")},
-              count("disconnected"),
+              {count("connections"), count("movable"), count("returned")},
+              body.value("disconnected", Checksums{}),
               static_cast<std::uint16_t>(count("other_run_from"))};
   }
   co_return answer;
@@ -98,15 +115,16 @@ awaitable<BalanceAnswer> run_balance_step(Control* control, MemberFacts member, 
 Answer answer_balance_peer(Call call) {
   const Json request = parse_json(call.request.body).value_or(Json{});
   if (!request.is_object()) co_return refuse(400, "the body is not a JSON object");
-  const BalanceStep step{
-      request.value("run", std::uint64_t{0}), request.value("from", std::uint16_t{0}),
-      request.value("disconnect", std::uint64_t{0}), request.value("is_last", false)};
+  const BalanceStep step{request.value("run", std::uint64_t{0}),
+                         request.value("from", std::uint16_t{0}),
+                         request.value("disconnect", std::uint64_t{0}),
+                         request.value("is_last", false), request.value("moved", Checksums{})};
   auto running = run_own_balance_step(call.control, step);
   const BalanceAnswer answer = co_await std::move(running);
   const Json body{{"state", static_cast<unsigned>(answer.state)},
                   {"connections", answer.counts.connections},
                   {"movable", answer.counts.movable},
-                  {"recent", answer.counts.recent},
+                  {"returned", answer.counts.returned},
                   {"disconnected", answer.disconnected},
                   {"other_run_from", answer.other_run_from}};
   co_return reply(body);

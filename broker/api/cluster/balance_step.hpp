@@ -16,14 +16,16 @@ struct BalanceStep {
   std::uint16_t from = 0;        // The member that carries out the run.
   std::uint64_t disconnect = 0;  // The node counts its clients only if this is 0.
   bool is_last = false;          // Releases the lease, and does nothing else.
+  // Checksums of the moved clients that this node has not been told of yet.
+  std::vector<std::uint32_t> moved{};
 };
 
 struct BalanceAnswer {
   enum class State : std::uint8_t { accepting, not_accepting, unreachable, in_other_run };
   State state = State::unreachable;
   ClientCounts counts{};
-  std::uint64_t disconnected = 0;
-  std::uint16_t other_run_from = 0;  // With in_other_run: the member that carries it out.
+  std::vector<std::uint32_t> disconnected{};  // The checksum of each client.
+  std::uint16_t other_run_from = 0;           // With in_other_run: the member that carries it out.
 };
 
 // Carries out the step on that member, which can be this node.

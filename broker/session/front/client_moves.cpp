@@ -1,18 +1,24 @@
 // broker/session/front/client_moves.cpp
 #include "broker/session/front/client_moves.hpp"
 
+#include <algorithm>
 #include <vector>
 
 #include "broker/session/front/front.hpp"
+#include "broker/session/topics/result_topic.hpp"
+#include "storage/base/crc32c.hpp"
 
 namespace naru::broker {
 namespace {
 
 // Returns true for a connection that would not return through a load balancer, or that others
 // depend on.
-bool belongs_to_this_node(const Connection& c) {
+bool belongs_to_this_node(const Connection& c, const FleetSettings& fleet) {
   const bool is_https = c.peer.names && c.peer.names->is_https;
-  const bool serves_devices = c.gateway && !c.gateway->devices.empty();
+  const bool serves_devices =
+      (c.gateway && !c.gateway->devices.empty()) ||
+      (fleet.result_topics &&
+       std::ranges::count(*fleet.result_topics, BytesView{c.client_id}, &ResultTopic::via) != 0);
   return c.peer.address == "unix" || is_https || c.access.is_claim() || c.handshake.is_bridge ||
          serves_devices;
 }
@@ -42,8 +48,8 @@ std::size_t count_undrained(const Front& front) {
   return count;
 }
 
-MoveCost move_cost(const Connection& c, StoreMillis since) {
-  if (!c.is_live() || c.handshake.accepted_at >= since || belongs_to_this_node(c))
+MoveCost move_cost(const Connection& c, const FleetSettings& fleet, StoreMillis since) {
+  if (!c.is_live() || c.handshake.accepted_at >= since || belongs_to_this_node(c, fleet))
     return MoveCost::too_much;
   // It would return under another id, which cancels no will and resumes no session.
   if (c.handshake.client_id_assigned && (c.handshake.has_will || c.is_persistent()))
@@ -53,12 +59,16 @@ MoveCost move_cost(const Connection& c, StoreMillis since) {
   return c.subscriptions.filters.size() == 0 ? MoveCost::nothing : MoveCost::live_messages;
 }
 
-void add_client_counts(const Front& front, StoreMillis since, ClientCounts& counts) {
+std::uint32_t checksum_of_client(const Connection& c) { return crc32c(c.client_id); }
+
+void add_client_counts(const Front& front, const FleetSettings& fleet, StoreMillis since,
+                       const MovedClients& moved, ClientCounts& counts) {
   for (const auto& c : front.connections()) {
     if (!c->is_live() || c->peer.own_bridge) continue;
     ++counts.connections;
-    counts.movable += move_cost(*c, since) != MoveCost::too_much;
-    counts.recent += c->handshake.accepted_at >= since;
+    counts.movable += move_cost(*c, fleet, since) != MoveCost::too_much;
+    counts.returned += c->handshake.accepted_at >= since &&
+                       (c->handshake.client_id_assigned || moved.contains(checksum_of_client(*c)));
   }
 }
 

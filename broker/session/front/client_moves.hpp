@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <set>
 
 #include "storage/base/clock.hpp"
 
@@ -16,6 +17,7 @@ namespace naru::broker {
 
 class Front;
 struct Connection;
+struct FleetSettings;
 
 // Disconnects up to `count_max` connections, and returns their number. `is_chosen` is not asked
 // about this broker's own bridges or a closing connection, and each true result is a disconnect.
@@ -32,14 +34,21 @@ enum class MoveCost : std::uint8_t {
   too_much,       // Only a drain moves it.
 };
 // A client that has connected at `since` or later costs too much, so none is moved twice.
-MoveCost move_cost(const Connection& c, StoreMillis since);
+MoveCost move_cost(const Connection& c, const FleetSettings& fleet, StoreMillis since);
+
+// Checksums of the ids of moved clients, by which any node recognizes one that has reconnected.
+using MovedClients = std::set<std::uint32_t>;
+std::uint32_t checksum_of_client(const Connection& c);
 
 // Of the live connections, without this broker's own bridges.
 struct ClientCounts {
   std::uint64_t connections = 0;
   std::uint64_t movable = 0;  // Those that do not cost too much.
-  std::uint64_t recent = 0;   // Those that have connected at `since` or later.
+  // The moved clients that have connected at `since` or later. One whose id the broker has
+  // assigned cannot be recognized, so each new client of that kind counts.
+  std::uint64_t returned = 0;
 };
-void add_client_counts(const Front& front, StoreMillis since, ClientCounts& counts);
+void add_client_counts(const Front& front, const FleetSettings& fleet, StoreMillis since,
+                       const MovedClients& moved, ClientCounts& counts);
 
 }  // namespace naru::broker

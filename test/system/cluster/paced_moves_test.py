@@ -5,6 +5,7 @@ import json
 import signal
 import subprocess
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import paho.mqtt.client as mqtt
 import pytest
@@ -187,10 +188,12 @@ def test_clients_that_stay_away_end_the_run_and_have_their_wills_published(clust
             stack.callback(bridge.close)
             bridge.connect(f"bridge{number}", level=0x84)
         car = join(nodes[0], V5, will=Will("gone", qos=1))
-        result = balance(nodes[0], code=1)
+        running = stack.enter_context(ThreadPoolExecutor()).submit(balance, nodes[0], code=1)
+        assert car.expect(Kind.DISCONNECT).code == 0x9C
+        join(nodes[2], V5, "newcomer")  # It must not count as the car.
+        result = running.result()
         assert (result["disconnected"], result["not_returned"]) == (1, 1)
         assert "have not reconnected" in result["failure"]
-        assert car.expect(Kind.DISCONNECT).code == 0x9C
         assert watcher.take(PATIENCE).topic == "gone"
         assert "no more clients that can be moved" in balance(nodes[2], code=1)["failure"]
         for bridge in bridges:

@@ -38,7 +38,7 @@ struct Fleet {
         plan.note_disconnected(1);
         if (const Target to = target_of(from)) {
           ++nodes[*to].connections;
-          ++nodes[*to].recent;
+          ++nodes[*to].returned;
         }
       }
     }

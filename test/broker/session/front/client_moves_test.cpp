@@ -6,7 +6,9 @@
 
 #include <catch2/catch.hpp>
 
+#include "broker/session/context/fleet_settings.hpp"
 #include "broker/session/front/connection.hpp"
+#include "broker/session/topics/result_topic.hpp"
 
 namespace naru::broker::client_moves_test {
 
@@ -15,7 +17,8 @@ TEST_CASE("The cost of moving a client", "[balance]") {
   c.state = Connection::State::live;
   c.handshake.accepted_at = 10;
   c.handshake.has_will = true;
-  REQUIRE(move_cost(c, 11) == MoveCost::nothing);
+  FleetSettings fleet;
+  REQUIRE(move_cost(c, fleet, 11) == MoveCost::nothing);
   SECTION("that has connected during the run") { c.handshake.accepted_at = 11; }
   SECTION("that is a bridge") { c.handshake.is_bridge = true; }
   SECTION("that is a gateway") { c.as_gateway().devices["sensor"] = 1; }
@@ -25,7 +28,12 @@ TEST_CASE("The cost of moving a client", "[balance]") {
     c.outbound.window.set_limits({.messages = 1});
     c.outbound.window.offer(mqtt::Qos::at_least_once);
   }
-  CHECK(move_cost(c, 11) == MoveCost::too_much);
+  SECTION("the program behind a mapping's via") {
+    c.client_id = "hub";
+    fleet.result_topics = std::make_shared<const std::vector<ResultTopic>>(
+        std::vector{ResultTopic{"hub/+", 1, {"*"}, "hub"}});
+  }
+  CHECK(move_cost(c, fleet, 11) == MoveCost::too_much);
 }
 
 }  // namespace naru::broker::client_moves_test
