@@ -50,7 +50,10 @@ BalancePlan::Verdict BalancePlan::begin_round(const Nodes& nodes) {
   const std::uint64_t surplus = std::reduce(pending_.begin(), pending_.end());
   in_vain_ = surplus < least_surplus_ ? 0 : in_vain_ + taken_;
   least_surplus_ = std::min(least_surplus_, surplus);
-  if (in_vain_ >= disconnects_in_vain_max * nodes.size()) return Verdict::came_back;
+  // In a large fleet, ordinary connects and disconnects can hide the effect of a small round.
+  const std::uint64_t noise = sum_of_counts(nodes, &ClientCounts::connections) / nodes.size() / 100;
+  if (in_vain_ >= std::max<std::uint64_t>(disconnects_in_vain_max * nodes.size(), noise))
+    return Verdict::came_back;
   for (std::size_t index = 0; index < nodes.size(); ++index)
     pending_[index] = std::min(pending_[index], nodes[index].movable);
   total_ += taken_;

@@ -76,8 +76,14 @@ TEST_CASE("Round robin evens out a large fleet", "[balance]") {
   CHECK(fleet.balance([&](std::size_t) { return turn++ % 3; }) == Verdict::even);
 }
 
+TEST_CASE("One round without an effect does not end the run of a large fleet", "[balance]") {
+  Fleet fleet{{9'000, 9'000, 0}};
+  CHECK(fleet.balance([&](std::size_t from) { return fleet.disconnected <= 20 ? from : 2; }) ==
+        Verdict::even);
+}
+
 TEST_CASE("A hopeless run ends after one small round", "[balance]") {
-  Fleet fleet{{30'000, 30'000, 0}};
+  Fleet fleet{{3'000, 3'000, 0}};
   SECTION("with fixed addresses") {
     CHECK(fleet.balance([](std::size_t from) { return from; }) == Verdict::came_back);
   }
