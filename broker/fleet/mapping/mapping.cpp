@@ -174,11 +174,13 @@ bool MappingSet::is_served_by(BytesView device, BytesView program) const {
 }
 
 Sighting MappingSet::sighting_of(BytesView device, const storage::MessageView& message) const {
+  Sighting found = Sighting::none;
+  bool has_availability = false;
   for (const Mapping& each : mappings_) {
-    if (const Sighting found = each.sighting_of(device, message); found != Sighting::none)
-      return found;
+    if (found == Sighting::none) found = each.sighting_of(device, message);
+    has_availability |= each.availability_topic() && matches_any_device(each.text().match, device);
   }
-  return Sighting::none;
+  return found == Sighting::report && !has_availability ? Sighting::online : found;
 }
 
 }  // namespace naru::broker

@@ -102,7 +102,7 @@ def test_the_program_gets_no_command_that_no_mapping_covers(centre, join):
     assert [each["state"] for each in commands] == ["queued", "queued"]
 
 
-def test_presence_ends_with_the_mapping(start_broker, join, tmp_path):
+def test_presence_follows_the_changes_of_the_mapping(start_broker, join, tmp_path):
     broker = start_broker(with_tokens(tmp_path))
     hub = connect_hub(join, broker)
     words = ["mapping", "set", "m", "--match", "lamp*", "--topic", "t", "--availability",
@@ -116,6 +116,11 @@ def test_presence_ends_with_the_mapping(start_broker, join, tmp_path):
         return connected(broker)
 
     wait_until(is_connected_after_a_report, 30, "the presence")
+    hub.publish("hub/lamp1/availability", "offline", 1)
+    await_connected(broker)
+    naru(broker, *words[:-2], "--via", "hub", "--result", "hub/${device}", "--succeeded-when",
+         "true")
+    wait_until(lambda: hub.publish("hub/lamp1", "{}", 1) and connected(broker), 30, "a report")
     naru(broker, "mapping", "delete", "m")
     await_connected(broker)
 
