@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/mqtt/https_client_id.hpp"
 #include "broker/session/context/trace_fields.hpp"
 #include "broker/text/utf8.hpp"
 
@@ -29,6 +30,11 @@ BytesView cut_traced_payload(BytesView payload, std::size_t size) {
     if (is_utf8(payload.substr(0, size - less))) return payload.substr(0, size - less);
   }
   return payload.substr(0, size);
+}
+
+// Each HTTPS request of a device has a client id of its own, which nobody knows in advance.
+bool is_trace_of(const TraceSpec& spec, BytesView client_id) {
+  return spec.client_id == client_id || spec.client_id == mqtt::device_of_sender(client_id);
 }
 
 }  // namespace
@@ -76,13 +82,13 @@ void ClientTraces::delete_abandoned() {
 
 bool ClientTraces::records(BytesView client_id) const {
   return std::ranges::any_of(traces_, [&](const Trace& each) {
-    return each.spec.client_id == client_id && now_ < each.ends_at;
+    return is_trace_of(each.spec, client_id) && now_ < each.ends_at;
   });
 }
 
 void ClientTraces::add(BytesView client_id, const TraceLine& line) {
   for (Trace& each : traces_) {
-    if (each.spec.client_id != client_id || each.ends_at <= now_) continue;
+    if (!is_trace_of(each.spec, client_id) || each.ends_at <= now_) continue;
     each.unread.add({line.direction, line.type, line.fields,
                      Bytes{cut_traced_payload(line.payload, each.spec.payload_bytes)}, line.address,
                      line.at != 0 ? line.at : wall_});

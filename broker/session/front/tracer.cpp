@@ -16,7 +16,9 @@ ClientTraces::Trace* Tracer::start(const TraceSpec& spec) {
   if (trace == nullptr) return nullptr;
   for (const auto& c : connections_) {
     const bool is_match = c->client_id == spec.client_id;
-    if (c->is_closing() || (!is_match && c->state != Connection::State::judging)) continue;
+    const bool may_get_id =
+        c->state == Connection::State::judging || c->state == Connection::State::proving;
+    if (c->is_closing() || (!is_match && !may_get_id)) continue;
     follow(*c);
     if (!is_match || !c->is_accepted()) continue;
     trace->unread.add({.type = "connected",

@@ -53,7 +53,10 @@ void QueueExpiry::drop_expired(LaneState& lane, Session& session) {
     if (is_begun || belongs_to_other || queue.find_oldest_waiting() != number) return;
     if (takes_drop_notices(context_.settings, session) && !notify_bridge(lane, session, number))
       return;
-    if (!queue.at(number).is_drop_notice) ++context_.counters.dropped_expired;
+    if (!queue.at(number).is_drop_notice) {
+      ++context_.counters.dropped_expired;
+      context_.output.traces.note_drop(session.client_id, DropCause::expired, {});
+    }
     queue.drop(number);
     if (session.group) session.group->forget(number);
   }
