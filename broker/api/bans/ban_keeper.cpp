@@ -19,10 +19,12 @@ namespace {
 constexpr std::size_t flapping_bans_per_round = 20;
 constexpr std::size_t expired_bans_per_round = 200;
 constexpr std::uint64_t flapping_ban_wait_s = 10;
+// The tracker lists a client for longer, but one that has settled must not be disconnected.
+constexpr WallMillis flapping_settled_after = 30'000;
 
 Ban ban_of_flapping(const FlappingClient& client, WallMillis now, Millis duration) {
   return {{BanTarget::Kind::client, client.client_id},
-          "flapping: " + std::to_string(client.connects) + " connects, last from " + client.address,
+          "flapping: " + std::to_string(client.connects) + " connects",
           now,
           now + static_cast<WallMillis>(duration.count()),
           client.only_user};
@@ -39,6 +41,7 @@ awaitable<void> BanKeeper::run(Round round) {
   for (const FlappingClient& client : round.flapping) {
     if (round.flapping_ban == Millis{0} || count == flapping_bans_per_round) break;
     if (!client.only_user) continue;  // It is unknown which of its users is to blame.
+    if (client.last_at + flapping_settled_after < control_.wall()) continue;
     ++count;
     auto banning = ban_flapping(&client, round.flapping_ban);
     const bool is_banned = co_await std::move(banning);
