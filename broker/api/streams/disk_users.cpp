@@ -117,7 +117,7 @@ void DiskUsers::keep_largest() {
 
 awaitable<DiskUsers> find_disk_users(Control* control, bool asks_others) {
   const auto survey = std::make_shared<DiskSurvey>();
-  LaneVisitor visit = [survey](const LaneState& lane) { return survey_lane(lane, *survey); };
+  LaneScanner visit = [survey](const LaneState& lane) { return survey_lane(lane, *survey); };
   auto visiting = visit_led_lanes(control, std::move(visit));
   co_await std::move(visiting);
   DiskUsers users = users_in(*survey);

@@ -66,7 +66,7 @@ void count_streams(StreamTotalsByName& totals, const LaneState& lane) {
 }
 
 // Visits lanes from `first` on. Returns the lane to continue with, or lane_count.
-std::size_t visit_step(ShardCore& core, std::size_t first, const LaneVisitor& visit) {
+std::size_t visit_step(ShardCore& core, std::size_t first, const LaneScanner& visit) {
   std::size_t entries = 0;
   std::size_t id = first;
   for (; id < cluster::lane_count && entries < entries_a_step; ++id) {
@@ -80,7 +80,7 @@ std::size_t visit_step(ShardCore& core, std::size_t first, const LaneVisitor& vi
 
 std::span<const MetricRow<CommandTally>> command_rows() { return command_table; }
 
-awaitable<void> visit_led_lanes(Control* control, LaneVisitor visit) {
+awaitable<void> visit_led_lanes(Control* control, LaneScanner visit) {
   for (std::uint16_t shard = 0; shard < control->shards(); ++shard) {
     for (std::size_t next = 0; next < cluster::lane_count;) {
       Question<std::size_t> question = [next, visit](ShardCore& core) {
@@ -94,7 +94,7 @@ awaitable<void> visit_led_lanes(Control* control, LaneVisitor visit) {
 
 awaitable<LaneTally> tally_lanes(Control* control) {
   const auto total = std::make_shared<LaneTally>();
-  LaneVisitor count = [total](const LaneState& lane) {
+  LaneScanner count = [total](const LaneState& lane) {
     count_sessions(total->sessions, lane);
     count_commands(*total, lane.ledger());
     count_streams(total->streams, lane);

@@ -43,10 +43,10 @@ struct LaneTally {
 };
 
 // Returns the number of entries that it has examined, which counts towards entries_a_step.
-using LaneVisitor = std::function<std::size_t(const LaneState&)>;
+using LaneScanner = std::function<std::size_t(const LaneState&)>;
 // Calls `visit` for each lane that this node leads, on the lane's shard, and one lane at a time.
 // The visitor must own what it writes to, because it can outlive the caller.
-awaitable<void> visit_led_lanes(Control* control, LaneVisitor visit);
+awaitable<void> visit_led_lanes(Control* control, LaneScanner visit);
 
 awaitable<LaneTally> tally_lanes(Control* control);
 
