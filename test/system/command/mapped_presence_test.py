@@ -84,9 +84,11 @@ def test_only_the_named_user_makes_a_device_connected(centre, join):
     hub = connect_hub(join, centre)
     hub.publish("hub/lamp1", "{}", 1)
     await_connected(centre, "lamp1")
+    hub.disconnect()
     impostor = join(centre, V5, "hub", **login("car"))
     impostor.publish("hub/lamp2/availability", "online", 1)
     await_connected(centre)
+    impostor.disconnect()
     connect_hub(join, centre)
     await_connected(centre, "lamp1")
 
