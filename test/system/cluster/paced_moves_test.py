@@ -9,11 +9,13 @@ from concurrent.futures import ThreadPoolExecutor
 
 import paho.mqtt.client as mqtt
 import pytest
+from paho.mqtt.packettypes import PacketTypes
+from paho.mqtt.properties import Properties
 
 from balancer_examples import balanced_cluster
 from cluster_actions import await_format, naru, number_of, run_naru
 from narud_server import naru_binary, wait_until
-from raw_mqtt import V5, V311, Client, Kind, Will, keep
+from raw_mqtt import V5, V311, Client, Closed, Kind, Will, keep
 from replicated_cluster import await_leaders, await_settled
 
 PATIENCE = 60
@@ -30,7 +32,7 @@ class Car:
             options = {}
         else:
             self.paho = mqtt.Client(self.name, protocol=mqtt.MQTTv5)
-            properties = mqtt.Properties(mqtt.PacketTypes.CONNECT)
+            properties = Properties(PacketTypes.CONNECT)
             properties.SessionExpiryInterval = 600 if self.is_persistent else 0
             options = {"clean_start": not self.is_persistent, "properties": properties}
         self.paho.will_set(f"gone/{self.name}", self.name, 1)
@@ -109,9 +111,10 @@ def await_way_to(node, port):
     """Waits until the balancer sends clients to this node, which has none."""
 
     def arrives():
-        with contextlib.closing(Client(port, V5)) as probe:
+        with contextlib.suppress(Closed, OSError), contextlib.closing(Client(port, V5)) as probe:
             probe.connect("probe")
             return node.status()["connections"] == 1
+        return False
 
     wait_until(arrives, PATIENCE, "the balancer's health check")
 
