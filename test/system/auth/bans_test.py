@@ -61,7 +61,7 @@ def passwords(tmp_path):
 
 @pytest.mark.parametrize("kind, value", [("client", "depot/car"), ("user", "alice")])
 def test_a_ban_disconnects_and_refuses_and_keeps_the_queue(start, join, version, kind, value):
-    node = start()
+    node = start(with_api())
     car = join(node, version, "depot/car", username="alice", **keep(version))
     car.subscribe("inbox", 1)
     other = join(node, V5, "depot/car2", username="bob")
@@ -75,7 +75,8 @@ def test_a_ban_disconnects_and_refuses_and_keeps_the_queue(start, join, version,
     assert b"floods" not in refused.connack.raw
     assert metric(node, "naru_banned_connects_total") == 1
     wait_until(lambda: node.log().count("is banned (floods)") == 2)
-    assert naru(node, "bans", "remove", kind, value) == f"the ban of {kind} {value} is removed\n"
+    said = naru(node, "bans", "remove", kind, value)
+    assert said == f"the ban of {kind} {value} is removed\n"
     car = join(node, version, "depot/car", username="alice", **keep(version))
     assert car.connack.session_present and car.take().payload == b"kept"
     changes = [each["operation"] for each in audit_records(node)]
@@ -206,11 +207,11 @@ def test_the_limit_counts_only_bans_in_force(start):
 
 
 def test_flapping_is_banned_only_with_the_option(start, join):
-    node = start()
+    node = start(with_api())
     flap(node, "car")
     wait_until(lambda: "client_flapping" in node.log(), 30)
     assert banned(node) == []
-    node.settings += "\nflapping_ban 1h"
+    node.settings = with_api("flapping_ban 1h")
     node.write_config()
     naru(node, "config", "reload")
     wait_until(lambda: "client_banned" in node.log(), 30)
