@@ -106,6 +106,12 @@ void Shard::admit(int fd, Listener& listener) {
   peer.refused_versions = listener.refused_versions;
   if (!listener.mount_point.empty()) peer.mount_point = &listener.mount_point;
   ++core_.traffic().sockets;
+  // HAProxy's health check resets its connection at once, and the socket then has no address. It
+  // must not be reported as a peer that is not trusted.
+  if (peer.address == "unknown" && !listener.trusted_proxies.empty()) {
+    ::close(fd);
+    return;
+  }
   const auto refusal = host_.admit_connection(fd, listener, peer.address);
   if (refusal) {
     open_turn();
