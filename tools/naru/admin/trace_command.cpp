@@ -47,10 +47,7 @@ class TracePrinter {
 
   // Returns false if nobody reads the output any more.
   bool print_page(const Json& page) {
-    for (const Json& name : find_member(page, "missing_names")) {
-      if (!missing_.insert(cell(name)).second) continue;
-      print_error(cell(name) + " did not answer; the trace lacks its lines until it does");
-    }
+    for (const Json& name : find_member(page, "missing_names")) missing_.insert(cell(name));
     dropped_ += page.value("dropped", std::uint64_t{0});
     std::string text;
     for (const Json& line : find_member(page, "lines")) {
