@@ -78,6 +78,15 @@ def observe_bans(observer, node):
         f"DELETE {path}", ("bans add", "user", "new"), "bans list", ("bans remove", "user", "new"))
 
 
+def observe_traces(observer, node):
+    path = "/v1/clients/{taxi}/traces"
+    with contextlib.closing(connect(node, "taxi")):
+        trace = observer.request(node, f"POST {path}")["id"]
+        observe_all(observer, node,
+                    *(f"{method} {path}/{{{trace}}}" for method in ("GET", "DELETE", "GET")),
+                    ("clients trace", "taxi", "--duration", "1"))
+
+
 def observe_tags_and_erasure(observer, node):
     (node.directory / "tags.csv").write_text("device,depot\ncar,north\n")
     observer.request(node, "POST /v1/tags", b"device,depot\ncar,south\n")
@@ -128,6 +137,7 @@ def observe_fleet(observer):
         observe_held_commands(observer, node)
         observe_open_trips(observer, node)
         observe_senders(observer, node)
+        observe_traces(observer, node)
         observe_bans(observer, node)
 
 

@@ -296,6 +296,17 @@ def clients(read, model):
 
 
 @reader
+def traces(read, _model):
+    name = read.sample("car", "thing").name
+    is_connected = connections(read)[name]
+    trace = read.api.post(f"/v1/clients/{name}/traces?duration_s=1").expect()["id"]
+    lines = read.get("clients/{}/traces/{}", name, trace)["lines"]
+    read.api.delete(f"/v1/clients/{name}/traces/{trace}")
+    assert any(line["type"] == "connected" for line in lines) == is_connected
+    assert ("--  connected" in read.text("clients trace", name, "--duration", "1")) == is_connected
+
+
+@reader
 def definitions(read, model):
     defined = model.definitions
     for route in ("users", "acl", "ca/templates"):
