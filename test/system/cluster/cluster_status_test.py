@@ -13,6 +13,7 @@ from cluster_actions import await_problem, naru, number_of, run_naru
 from narud_cluster import UnreplicatedCluster
 from narud_server import DEFAULT_SECTIONS, naru_binary, wait_until
 from raw_mqtt import V5
+from scripted_http import Response, ScriptedServer
 from sleepers import Sleepers
 from stored_reports import send_reports
 
@@ -77,11 +78,9 @@ def test_a_missing_member_is_named_with_its_share(start_named):
 def test_texts_name_a_member_that_the_api_gives_as_a_number(start_named, dial):
     first, second, third = start_named("ash", "birch", "cedar")
     ash, birch, cedar = map(number_of, (first, second, third))
-    client_id = next(f"car{n}" for n in range(100)
-                     if first.get(f"/v1/lanes?of=car{n}")["lanes"][0]["node"] == ash)
-    lane = first.get(f"/v1/lanes?of={client_id}")["lanes"][0]["lane"]
+    lane = next(each["lane"] for each in first.get("/v1/lanes")["lanes"] if each["node"] == ash)
     car = dial(third, V5)
-    car.connect(client_id)
+    car.connect("car")
     car.subscribe("door", 0)
     assert f"{birch} (birch) 8" in on_terminal(first, "lanes")
     assert f"door {cedar} (cedar)" in on_terminal(first, "routes")
@@ -91,7 +90,6 @@ def test_texts_name_a_member_that_the_api_gives_as_a_number(start_named, dial):
     third.kill9()
     await_problem(first, "cedar")
     label = f"node {cedar} (cedar)"
-    assert f"is connected to {label}; only" in naru(first, "clients", "explain", client_id)
     assert f"{label} did not answer" in run_naru(first, "clients", "list").stderr
     assert f"{label} is unreachable" in run_naru(first, "rule", "disable", "telemetry").stderr
     moved = run_naru(first, "lanes", "move", lane, "--to", birch)
@@ -99,6 +97,19 @@ def test_texts_name_a_member_that_the_api_gives_as_a_number(start_named, dial):
     assert first.get("/v1/lanes/moves")["failure"] == f"node {cedar} cannot be reached"
     await_problem(first, "is dead")
     assert f"{label} was removed" in naru(first, "nodes", "delete", cedar)
+
+
+def test_explain_names_the_member_that_has_not_answered_for_its_client():
+    """A broker says this only between that member's failure and its detection."""
+    sentences = ["The client is connected to node 3; only that node knows its subscriptions.",
+                 "Its ACL patterns expand user to 'node 3'."]
+    answer = {"explain": sentences, "nodes": [{"number": 3, "address": "c:1", "name": "cedar"}]}
+    with contextlib.closing(ScriptedServer(lambda _: Response(body=answer))) as api:
+        words = [naru_binary(), "--url", api.url, "clients", "explain", "car"]
+        assert subprocess.check_output(words, text=True).splitlines()[:2] == [
+            sentences[0].replace("node 3", "node 3 (cedar)"), sentences[1]]
+        as_json = json.loads(subprocess.check_output([*words, "--json"]))
+        assert as_json["explanation"][:2] == sentences
 
 
 def test_commands_take_a_name_or_an_address(start_named):
