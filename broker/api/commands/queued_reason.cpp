@@ -47,7 +47,8 @@ Bytes explain_verdict(const CommandVerdict& decided) {
   const auto* const wait = std::get_if<verdict::Wait>(&decided);
   switch (wait != nullptr ? wait->reason : ended) {
     case restore:
-      return "It is held, because it comes from a backup and may have run already. See naru held.";
+      return "It is held, because it comes from a backup, or from a copy that was left after a "
+             "loss of data such as a forced removal, and may have run already. See naru held.";
     case clock:
       return "It is held, because the broker started with a wrong clock and it may have expired. "
              "See naru held.";

@@ -531,6 +531,8 @@ def test_the_last_node_goes_on_only_by_force(nodes, join):
     [car] = names_on(survivor, "car")
     sleep(join, survivor, car, "news")
     publish(join(survivor, V5), "news", range(5))
+    [van] = names_on(survivor, "van")
+    send_command(survivor, van, "c1")
     numbers = [number_of(node) for node in lost]
     for node in lost:
         wipe(node)
@@ -542,6 +544,7 @@ def test_the_last_node_goes_on_only_by_force(nodes, join):
         wait_until(lambda n=restarts: survivor.log(10**7).count(" started") == n, 30, "a restart")
     await_leaders([survivor.wait_for_ports()])
     assert take(wake(join, survivor, car), 5) == list(range(5))
+    assert "a forced removal" in naru(survivor, "cmd", "show", van, "c1")
 
 
 def restart_alone(survivor, lost):
