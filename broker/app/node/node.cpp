@@ -199,6 +199,7 @@ Result<void> Node::start() {
   create_shards();
   const auto recovered = recover_lanes();
   if (!recovered) return recovered.error();
+  store_.journal_end_at_start = recovered->next_journal_number - 1;
   start_committer(recovered->next_journal_number);
   threads_.reader = start_thread("naru-reader");
   threads_.copier = start_thread("naru-backup");

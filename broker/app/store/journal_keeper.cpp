@@ -68,6 +68,7 @@ void JournalKeeper::ask_shards() {
   };
   auto answers = std::make_shared<Answers>();
   answers->open = shards_.size();
+  answers->committed = store_.journal_end_at_start;  // A shard knows only the commits of this run.
   for (const auto& shard : shards_) {
     shard->post([answers, this](ShardCore& core) {
       const LaneShard::JournalNeed need = core.lanes().journal_need();

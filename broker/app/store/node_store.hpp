@@ -69,6 +69,7 @@ struct NodeStore {
   std::unique_ptr<storage::PackingStore> rows;  // Of `kv`, which can lack the newest records.
   storage::Batch first_rows;                    // What take_store() writes.
   std::uint64_t missing_messages = 0;           // Of queues, as the start has found.
+  std::uint64_t journal_end_at_start = 0;       // The highest number that the start has found.
   storage::NodeRow node;
   LastRun last_run;
   mutable BootLog boots;       // Bridges report the time of their remote brokers to it.
