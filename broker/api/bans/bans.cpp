@@ -23,7 +23,7 @@ Json target_json(const BanTarget& target) {
 
 Json ban_json(const Ban& ban) {
   Json json = target_json(ban.target);
-  json["reason"] = ban.reason.empty() ? Json{} : Json(ban.reason);
+  json["reason_text"] = ban.reason.empty() ? Json{} : Json(ban.reason);
   json["created_at"] = ban.created_at;
   json["expires_at"] = ban.expires_at == 0 ? Json{} : Json(ban.expires_at);
   if (ban.only_user) json["only_user"] = *ban.only_user;
@@ -49,10 +49,10 @@ bool is_banned(const storage::Definitions& records, const BanTarget& target, Wal
 Result<Ban> parse_ban_request(const HttpRequest& request, WallMillis now) {
   auto target = BanTarget::parse(request.path[2], request.path[3]);
   if (!target) return target.error();
-  JsonFields fields{request.body.empty() ? BytesView{"{}"} : request.body, "reason expires_s",
-                    R"({"reason":"floods the broker","expires_s":3600})"};
-  Ban ban{std::move(*target), fields.text("reason").value_or(""), now};
-  fields.require(ban.reason.size() <= ban_reason_bytes_max, "reason can have at most 200 bytes");
+  JsonFields fields{request.body.empty() ? BytesView{"{}"} : request.body, "reason_text expires_s",
+                    R"({"reason_text":"floods the broker","expires_s":3600})"};
+  Ban ban{std::move(*target), fields.text("reason_text").value_or(""), now};
+  fields.require(ban.reason.size() <= ban_reason_bytes_max, "a reason can have at most 200 bytes");
   if (const auto seconds = fields.number("expires_s", 1, ban_seconds_max))
     ban.expires_at = now + *seconds * 1000;
   if (const auto& error = fields.error()) return *error;

@@ -23,12 +23,12 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::client_schem
   {"ClientFlapping", "Whether a client id reconnects all the time", R"(
     flapping!Flapping?)"},
   {"BanRequest", "The terms of a ban. They replace those of an earlier ban of the same value.", R"(
-    reason:str For operators, in at most 200 bytes; the client does not see it
+    reason_text:str For operators, in at most 200 bytes; the client does not see it
     expires_s:int Its lifetime, at most 10 years; by default unlimited)"},
   {"Ban", "A ban of a client id, a user or a range of addresses", R"(
-    kind!str `client`, `user` or `address`
+    kind!BanKind
     value!str The client id, the user name, or the range in its canonical form
-    reason!str? Why it was made
+    reason_text!str? Why it was made
     created_at!int When it was made
     expires_at!int? When it ends
     only_user:str In a ban for flapping, the authenticated user to which it is limited; empty for clients without one
@@ -37,7 +37,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::client_schem
     bans![Ban] Ordered by kind and value
     next:str)"},
   {"BanDeleted", "A ban that was ended", R"(
-    kind!str `client`, `user` or `address`
+    kind!BanKind
     value!str The client id, the user name or the range
     deleted!bool True
     missing:[int] Nodes that have not confirmed the change)"},

@@ -38,6 +38,7 @@ std::vector<EnumSchema> enum_schemas() {
   return {
     {"Role", "viewer commander operator admin", "A caller's role. Each includes those before it."},
     {"AclAccess", "read write readwrite deny", "The permission that an ACL entry gives or denies"},
+    {"BanKind", "client user address", "What a ban matches: a client id, a user name, or a range of addresses"},
     {"CertificateState", "valid expired revoked", "Only a `valid` certificate can connect"},
     {"Health", "green red", "`red` while there are problems"},
     {"ClusterHealth", "healthy rebalancing degraded outage",

@@ -20,7 +20,7 @@ ARGUMENTS = {
     "devices import-tags": "tags.csv", "lanes move": "1 --to 1", "nodes delete": "1",
     "cluster retire": "1", "pub": "-t a -m b", "sub": "-t a", "rule test": "-c x -t a -m b",
     "store backup": "/none/x", "cluster backup": "/none/x", "zone set": "x --file zone.json",
-    "sinks rewind": "x --to=-1h",
+    "sinks rewind": "x --to=-1h", "bans add": "user x", "bans remove": "user x",
 }
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from cluster_actions import await_format, metric, names_on, naru, restore, run_naru
 from http_api import audit_records, client_of, with_api
-from narud_server import wait_until
+from narud_server import Server, wait_until
 from raw_mqtt import V5, V311, Client, Kind, connect_packet, keep
 from raw_websocket import Websocket
 from tokens import Keys, token
@@ -68,6 +68,7 @@ def test_a_ban_disconnects_and_refuses_and_keeps_the_queue(start, join, version,
     said = naru(node, "ban", "add", kind, value, "--reason", "floods")
     assert said == f"{kind} {value} is banned until the ban is removed\n"
     car.expect_refusal(ADMINISTRATIVE_ACTION)
+    assert naru(node, "bans").endswith("\t-\tfloods\n")
     assert "is banned (floods)" in naru(node, "clients", "explain", "depot/car")
     other.publish("inbox", b"kept", 1)
     refused = join(node, version, "depot/car", username="alice", clean=True,
@@ -176,7 +177,7 @@ def test_bad_bans_are_refused(start):
             ("client", "x" * 1025, {}, "1024 bytes"),
             ("client", "car", {"expires": 5}, "expires"),
             ("client", "car", {"expires_s": 0}, "expires_s"),
-            ("client", "car", {"reason": "x" * 201}, "200 bytes")):
+            ("client", "car", {"reason_text": "x" * 201}, "200 bytes")):
         status, answer = node.api("PUT", path_of(kind, value), terms)
         assert status == 400 and text in answer["error"], answer
     assert run_naru(node, "bans", "add", "address", "0.0.0.0/0").returncode == 2
@@ -184,12 +185,12 @@ def test_bad_bans_are_refused(start):
     assert banned(node) == []
 
 
-def test_an_older_format_refuses_bans(start_broker):
-    node = start_broker("max_format_version 4\nflapping_ban 1h")
-    status, answer = node.api("PUT", path_of("client", "car"), {})
-    assert status == 409 and "a ban" in answer["error"]
-    flap(node, "car")
-    wait_until(lambda: "client_not_banned" in node.log(), 30)
+def test_an_older_format_refuses_bans():
+    with contextlib.closing(Server("max_format_version 4\nflapping_ban 1h").start()) as node:
+        status, answer = node.api("PUT", path_of("client", "car"), {})
+        assert status == 409 and "a ban" in answer["error"]
+        flap(node, "car")
+        wait_until(lambda: "client_not_banned" in node.log(), 30)
 
 
 @pytest.mark.slow

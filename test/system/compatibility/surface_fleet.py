@@ -74,8 +74,9 @@ def observe_bans(observer, node):
     path = "/v1/bans/{user}/{new}"
     observe_all(
         observer, node,
-        (f"PUT {path}", {"reason": "test", "expires_s": 600}), (f"PUT {path}", {}), "GET /v1/bans",
-        f"DELETE {path}", ("bans add", "user", "new"), "bans list", ("bans remove", "user", "new"))
+        (f"PUT {path}", {"reason_text": "test", "expires_s": 600}), (f"PUT {path}", {}),
+        "GET /v1/bans", f"DELETE {path}",
+        ("bans add", "user", "new"), "bans list", ("bans remove", "user", "new"))
 
 
 def observe_traces(observer, node):

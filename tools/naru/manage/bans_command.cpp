@@ -26,7 +26,7 @@ std::string banned_name(const Json& ban) {
 
 Outcome add_ban(ControlClient& broker, bool json, const BanOptions& options) {
   Json body = Json::object();
-  if (!options.reason.empty()) body["reason"] = options.reason;
+  if (!options.reason.empty()) body["reason_text"] = options.reason;
   if (options.expires_s != 0) body["expires_s"] = options.expires_s;
   const auto ban = broker.call({.method = "PUT",
                                 .path = ban_path(options),
@@ -48,7 +48,7 @@ Outcome list_bans(ControlClient& broker, bool json) {
                       {"VALUE", "value"},
                       {"CREATED", "created_at"},
                       {"EXPIRES", "expires_at"},
-                      {"REASON", "reason"}},
+                      {"REASON", "reason_text"}},
                      json);
 }
 
