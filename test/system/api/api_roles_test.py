@@ -235,7 +235,8 @@ def test_a_device_pattern_permits_only_calls_about_its_devices(broker):
             api.request(method, pattern).expect(200)
             continue
         assert "limited to the devices 'van-*'" in api.request(method, path_of(pattern)).error(403)
-        own = api.request(method, path_of(pattern, "van-1"))
+        query = "?all=true" if (method, pattern) == ("DELETE", "/v1/devices/{device}") else ""
+        own = api.request(method, path_of(pattern, "van-1") + query)
         if ABOUT_ONE_DEVICE.match(pattern):
             assert_reaches_route(own, (method, pattern))
         else:
