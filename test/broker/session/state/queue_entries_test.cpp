@@ -14,7 +14,8 @@ constexpr std::size_t page_entries = 5;
 constexpr std::size_t page_bytes = page_entries * QueueEntries::stored_entry_bytes + 1;
 
 auto fields(const QueueEntry& entry) {
-  return std::tuple{entry.journal_number, entry.size, entry.ids, entry.options, entry.state};
+  return std::tuple{entry.journal_number, entry.size,  entry.ids,           entry.expires_s,
+                    entry.options,        entry.state, entry.is_drop_notice};
 }
 
 bool equals(const QueueEntries& entries, const std::deque<QueueEntry>& model) {
@@ -42,7 +43,9 @@ TEST_CASE("Paged entries act like a deque, also if pages cannot be written", "[q
     for (std::uint32_t step = 0; step < 6'000; ++step) {
       const bool grows = step / 500 % 2 == 0;
       if (model.empty() || rng.chance(grows ? 0.7 : 0.25)) {
-        model.push_back({rng.next(), nullptr, step, ~step, static_cast<std::uint8_t>(step)});
+        model.push_back(
+            {rng.next(), nullptr, step, ~step, step * 3, static_cast<std::uint8_t>(step)});
+        model.back().is_drop_notice = step % 2 == 0;
         entries.push_back(model.back(), &pages);
       } else if (rng.chance(0.8)) {
         model.pop_front();
@@ -93,7 +96,7 @@ TEST_CASE("A paged session queue sends in order around dropped and unanswered me
   test::MemoryPages pages{page_bytes};
   SessionQueue queue;
   for (std::uint64_t number = 1; number <= 500; ++number)
-    queue.enqueue(queue.reserve(), {number, nullptr, 10, 0, 1}, {}, &pages);
+    queue.enqueue(queue.reserve(), {number, nullptr, 10, 0, 0, 1}, {}, &pages);
   queue.drop(300);
   CHECK(queue.take_cursor().done == std::vector<std::uint64_t>{300});
   queue.attach({100});

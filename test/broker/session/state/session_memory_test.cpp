@@ -17,7 +17,7 @@ TEST_CASE("An offline session's queue takes memory only while it has entries", "
   SessionQueue queue;
   queue.apply({40, 40, {}, {}});
   CHECK_FALSE(queue.has_backlog());
-  queue.enqueue(queue.reserve(), {7, nullptr, 10, 0, 1}, {});
+  queue.enqueue(queue.reserve(), {7, nullptr, 10, 0, 0, 1}, {});
   queue.detach();
   REQUIRE(queue.waiting() == 1);
   queue.attach({5});
