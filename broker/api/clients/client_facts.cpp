@@ -9,7 +9,9 @@
 #include "broker/session/context/command_obstacle.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/front.hpp"
+#include "broker/session/leader/lane_parts.hpp"
 #include "broker/shard/shard_core.hpp"
+#include "broker/text/format_utc.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {
@@ -47,6 +49,47 @@ void add_session(ClientFacts& facts, const LaneShard& lanes, const Client& clien
   if (!row.connected) {
     facts.disconnected_at = row.changed_wall;
     facts.reason = row.reason;
+  }
+}
+
+void add_drops(ClientFacts& facts, ShardCore& core, const Session& session) {
+  const ShardSettings& settings = core.settings();
+  const std::uint64_t messages = settings.max_queued_messages, bytes = settings.max_queued_bytes;
+  if ((messages != 0 && facts.queued >= messages + facts.in_flight) ||
+      (bytes != 0 && facts.queued_bytes >= bytes)) {
+    using enum ClientFacts::Overflow;
+    facts.overflow = settings.drop_oldest ? drops_oldest : drops_new;
+  }
+  const SessionDrops& drops = core.lanes().parts().queues.drops(cluster::lane_of(facts.client_id));
+  facts.drops = drops.of(session.number);
+  facts.may_lack_drops = drops.has_overflowed();
+}
+
+void explain_drops(const ClientFacts& client, std::vector<Bytes>& told) {
+  if (client.overflow != ClientFacts::Overflow::none) {
+    told.push_back(Bytes{"Its queue is full (max_queued_messages or max_queued_bytes), so "} +
+                   (client.overflow == ClientFacts::Overflow::drops_new ? "new" : "the oldest") +
+                   " messages are dropped.");
+  }
+  Bytes causes;
+  const auto add = [&causes](std::uint64_t count, BytesView why) {
+    if (count == 0) return;
+    causes.append(causes.empty() ? "" : ", ").append(std::to_string(count)).append(why);
+  };
+  add(client.drops.queue_full, " because the queue was full");
+  add(client.drops.expired, " expired");
+  add(client.drops.lost, " missing from the store");
+  if (!causes.empty()) {
+    told.push_back("Messages for its session were dropped, the last at " +
+                   format_utc("%Y-%m-%dT%H:%M:%SZ", client.drops.last_at) + ": " + causes + ".");
+    told.emplace_back(
+        "These counts are in memory only, and begin again at a restart or a change of its lane's "
+        "leader.");
+  }
+  if (client.may_lack_drops) {
+    told.push_back("Its lane has dropped messages for more than " +
+                   std::to_string(SessionDrops::sessions_max) +
+                   " sessions, so drops for this session may be uncounted.");
   }
 }
 
@@ -194,6 +237,7 @@ std::vector<Bytes> explain(const ClientFacts& client) {
     if (value.empty())
       told.back() = "Its ACL patterns use " + name + ", which has no value for this client.";
   }
+  explain_drops(client, told);
   if (client.queued == 0) return told;
   if (!client.connected) {
     told.push_back(number(client.queued) + " messages are queued until it connects.");
@@ -215,7 +259,10 @@ std::optional<ClientFacts> find_client(ShardCore& core, BytesView client_id) {
   const Client* const client =
       lanes.leads(lane) ? lanes.lane(lane).find_client(client_id) : nullptr;
   if (client != nullptr) add_will(facts, client->row);
-  if (client != nullptr && client->session) add_session(facts, lanes, *client);
+  if (client != nullptr && client->session) {
+    add_session(facts, lanes, *client);
+    add_drops(facts, core, *client->session);
+  }
   const Presence* const presence = lanes.present(client_id);
   if (presence != nullptr)
     add_presence(facts, *presence, core.front(), core.settings().cluster.member);

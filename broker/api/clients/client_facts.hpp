@@ -13,6 +13,7 @@
 
 #include "broker/mqtt/routing/place.hpp"
 #include "broker/net/http/json_text.hpp"
+#include "broker/session/leader/session_drops.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/tables/records.hpp"
 
@@ -42,6 +43,11 @@ struct ClientFacts {
   std::uint64_t queued = 0;  // Not acknowledged yet, in flight or not.
   std::uint64_t in_flight = 0;
   std::uint64_t queued_bytes = 0;
+  // Set if its persistent session is at a limit: the message that a new publish drops.
+  enum class Overflow : std::uint8_t { none, drops_new, drops_oldest };
+  Overflow overflow = Overflow::none;
+  DropCounts drops;
+  bool may_lack_drops = false;  // Set if its lane has discarded the counts of some session.
   std::uint64_t window = 0;     // The most that may be in flight; 0: not connected.
   std::uint64_t throttled = 0;  // How often its connection was too fast and had to wait.
   bool is_throttled = false;    // And does now.

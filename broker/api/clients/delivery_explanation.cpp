@@ -15,11 +15,6 @@
 namespace naru::broker {
 namespace {
 
-struct QueueLimits {
-  std::uint64_t messages = 0, bytes = 0;
-  bool drops_oldest = false;
-};
-
 // Returns the highest QoS of the matching subscriptions, or nothing if none matches.
 std::optional<int> explain_filters(const ClientFacts& client, BytesView topic,
                                    std::vector<Bytes>& reasons) {
@@ -47,8 +42,7 @@ std::optional<int> explain_filters(const ClientFacts& client, BytesView topic,
 }
 
 // Returns false if the session's queue would not take the message.
-bool explain_queue(const ClientFacts& client, int qos, const QueueLimits& limits,
-                   std::vector<Bytes>& reasons) {
+bool explain_queue(const ClientFacts& client, int qos, std::vector<Bytes>& reasons) {
   if (!client.connected) {
     reasons.emplace_back(
         qos == 0 ? "The client is offline, and nothing is queued for a subscription with QoS 0."
@@ -56,18 +50,17 @@ bool explain_queue(const ClientFacts& client, int qos, const QueueLimits& limits
                    "is dropped.");
   }
   if (qos == 0) return client.connected;
-  const bool is_full =
-      client.session && ((limits.messages != 0 && client.queued >= limits.messages) ||
-                         (limits.bytes != 0 && client.queued_bytes >= limits.bytes));
+  const bool is_full = client.overflow != ClientFacts::Overflow::none;
+  const bool drops_oldest = client.overflow == ClientFacts::Overflow::drops_oldest;
   if (is_full) {
     reasons.push_back(
         Bytes{"Its queue has reached max_queued_messages or max_queued_bytes, so the "} +
-        (limits.drops_oldest ? "oldest" : "new") + " message is dropped.");
+        (drops_oldest ? "oldest" : "new") + " message is dropped.");
   } else if (client.connected && client.window != 0 && client.in_flight >= client.window) {
     reasons.emplace_back(
         "Its in-flight window is full, so the message waits until the client acknowledges.");
   }
-  return !is_full || limits.drops_oldest;
+  return !is_full || drops_oldest;
 }
 
 // Returns null unless the client is connected to this shard.
@@ -112,13 +105,6 @@ Answer answer_denial_call(Control* control, Json call) {
 }
 
 awaitable<Json> explain_delivery(Control* control, ClientFacts client, Bytes topic) {
-  Question<QueueLimits> question = [](ShardCore& core) {
-    const ShardSettings& settings = core.settings();
-    return QueueLimits{settings.max_queued_messages, settings.max_queued_bytes,
-                       settings.drop_oldest};
-  };
-  auto asking = ask<QueueLimits>(control, 0, std::move(question));
-  const QueueLimits limits = co_await std::move(asking);
   Question<Bytes> about_commands = [client, topic](ShardCore& core) {
     const auto command = parse_command_address(core.settings(), topic);
     return command
@@ -135,7 +121,7 @@ awaitable<Json> explain_delivery(Control* control, ClientFacts client, Bytes top
   std::vector<Bytes> reasons;
   const std::optional<int> qos = explain_filters(client, topic, reasons);
   if (!obstacle.empty()) reasons.push_back(obstacle);
-  bool receives = qos && obstacle.empty() && explain_queue(client, *qos, limits, reasons);
+  bool receives = qos && obstacle.empty() && explain_queue(client, *qos, reasons);
   if (denial && !denial->empty()) {
     receives = false;
     reasons.push_back("The ACL does not let it read the topic: " + *denial + ".");

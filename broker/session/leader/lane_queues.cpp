@@ -81,8 +81,13 @@ bool LaneQueues::over_limit(const Session& session, const MessageView& view) con
   return many || large;
 }
 
+void LaneQueues::note_drop(const Session& session, DropCause cause, BytesView topic) {
+  context_.output.traces.note_drop(session.client_id, cause, topic);
+  drops_.of(session.client_id).add(session.number, cause, context_.wall);
+}
+
 void LaneQueues::count_overflow(const Session& session, BytesView topic) {
-  context_.output.traces.note_drop(session.client_id, DropCause::queue_full, topic);
+  note_drop(session, DropCause::queue_full, topic);
   ++context_.counters.dropped_queue_full;
   if (!session.group &&
       std::ranges::count(context_.settings.bridge_clients, session.client_id) == 0)

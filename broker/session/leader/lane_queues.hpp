@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/session/leader/lane_context.hpp"
+#include "broker/session/leader/session_drops.hpp"
 #include "broker/session/publish/publisher.hpp"
 #include "broker/session/state/arrived.hpp"
 #include "storage/base/recent_map.hpp"
@@ -54,6 +55,9 @@ class LaneQueues {
   // Call after LaneState::rewind(): deferred messages may have waited for the failed entries.
   void on_rewound(LaneState& lane);
   void load(const Arrived& arrived) { note_arrival(arrived.origin, arrived.lane); }
+  // Reports a dropped message to the client's traces, and counts it for its session.
+  void note_drop(const Session& session, DropCause cause, BytesView topic);
+  SessionDrops& drops(LaneId lane) const { return drops_[lane]; }
   // Returns the part of dropped_queue_full that is known not to concern a bridge.
   std::uint64_t dropped_for_clients() const { return dropped_for_clients_; }
 
@@ -94,6 +98,7 @@ class LaneQueues {
   RecentMap<std::pair<storage::Origin, std::uint64_t>, bool> arrived_{32'768};
   std::uint64_t dropped_for_clients_ = 0;
   bool has_stopped_ = false;  // Set by stop_sending(), and never cleared.
+  LaneLocal<SessionDrops> drops_{context_.leading};
 };
 
 }  // namespace naru::broker

@@ -163,8 +163,7 @@ bool LaneQueues::send_waiting(LaneState& lane, Session& session, std::uint64_t n
                                               : !is_command && session.queue.surely_sent(number);
   if (!begun && entry.message->expired(context_.store_now)) {
     ++context_.counters.dropped_expired;
-    context_.output.traces.note_drop(session.client_id, DropCause::expired,
-                                     entry.message->view().topic);
+    note_drop(session, DropCause::expired, entry.message->view().topic);
     if (takes_drop_notices(context_.settings, session))
       queue_drop_notice(context_, lane, session, entry.message->view(), number);
     session.queue.drop(number);
@@ -238,7 +237,7 @@ void LaneQueues::on_fetched(const Fetched& fetched) {
     if (entry.state != SessionQueue::State::waiting) continue;
     if (!fetched.messages[i]) {
       ++context_.counters.dropped_lost;
-      context_.output.traces.note_drop(session->client_id, DropCause::lost, {});
+      note_drop(*session, DropCause::lost, {});
       session->queue.drop(number);
       continue;
     }

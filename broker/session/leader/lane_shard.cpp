@@ -217,6 +217,7 @@ void LaneShard::take_effects(LaneState& lane) {
   if (!changes.empty()) routes_.change(changes);
   for (const SessionNumber number : effects_.ended) {
     parts_->groups.on_session_ended(lane.lane(), number);
+    parts_->queues.drops(lane.lane()).forget(number);
     context_.output.horizon.push_back(
         {HorizonChange::Kind::session_ended, lane.lane(), number, 0, {}});
   }

@@ -55,7 +55,7 @@ void QueueExpiry::drop_expired(LaneState& lane, Session& session) {
       return;
     if (!queue.at(number).is_drop_notice) {
       ++context_.counters.dropped_expired;
-      context_.output.traces.note_drop(session.client_id, DropCause::expired, {});
+      queues_.note_drop(session, DropCause::expired, {});
     }
     queue.drop(number);
     if (session.group) session.group->forget(number);
