@@ -83,6 +83,7 @@ Answer answer_fleet_peer(Call call) {
   if (request.at("op") == "bytes") return answer_bytes_call(call.control, request);
   if (request.at("op") == "starts") return answer_starts_call(call.control, request);
   if (request.at("op") == "denial") return answer_denial_call(call.control, request);
+  if (request.at("op") == "ban_count") return answer_ban_count_call(call.control, request);
   return answer_command_call(call.control, request);
 }
 
@@ -149,6 +150,9 @@ constexpr auto rows = std::to_array<RouteRow>({
    "limit after connected local", {.merge = merge_clients}},
   {"GET", "v1/clients/{client_id}", get_client, Role::viewer,
    {"getClient", "Show a client", "Client"}, "topic guest", {.key = owner}},
+  {"GET", "v1/clients/{client_id}/ban", get_client_ban, Role::viewer,
+   {"getClientBan", "Show the ban that keeps a client from connecting", "ClientBan"}, "",
+   {.key = owner}},
   {"GET", "v1/clients/{client_id}/refusal", get_refusal, Role::viewer,
    {"getRefusal", "Show why a client was last refused", "LastRefusal"}, "local guest",
    {.key = owner}},
@@ -173,7 +177,7 @@ constexpr auto rows = std::to_array<RouteRow>({
    {.key = record_set, .feature = needs<feature::bans>}},
   {"PUT", "v1/bans/{ban_kind}/{value}", put_ban, Role::operate,
    {"putBan", "Ban a client id, a user or a range of addresses", "Ban", "BanRequest", "200 201"},
-   "", {.key = record_set, .feature = needs<feature::bans>}},
+   "dry_run", {.key = record_set, .feature = needs<feature::bans>}},
   {"DELETE", "v1/bans/{ban_kind}/{value}", delete_ban, Role::operate,
    {"deleteBan", "End a ban", "BanDeleted"}, "",
    {.key = record_set, .feature = needs<feature::bans>}},

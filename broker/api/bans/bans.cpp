@@ -1,18 +1,25 @@
 // broker/api/bans/bans.cpp
+#include <numeric>
+
 #include <nlohmann/json.hpp>
 
 #include "broker/api/bans/ban_routes.hpp"
+#include "broker/api/call/all_nodes.hpp"
+#include "broker/api/call/ask.hpp"
 #include "broker/api/call/control.hpp"
 #include "broker/api/records/record_calls.hpp"
 #include "broker/api/records/record_mirror.hpp"
 #include "broker/auth/ban_list.hpp"
 #include "broker/net/http/json_fields.hpp"
+#include "broker/session/front/front.hpp"
+#include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
 namespace {
 
 constexpr std::size_t ban_reason_bytes_max = 200;
 constexpr std::uint64_t ban_seconds_max = std::uint64_t{3650} * 86'400, ban_wait_s = 30;
+constexpr std::uint64_t ban_count_wait_s = 2;  // A node that hangs must not delay a ban for long.
 constexpr NumberRange ban_page{1, 200, 100};
 // Flapping clients cannot use up the capacity that an operator needs.
 constexpr std::size_t flapping_bans_below = BanList::capacity - 1'000;
@@ -59,7 +66,37 @@ Result<Ban> parse_ban_request(const HttpRequest& request, WallMillis now) {
   return ban;
 }
 
-enum class BanChange : std::uint8_t { put, put_for_flapping, remove };
+// Returns `connections`, which a ban of the target would end, and the nodes that are `uncounted`.
+// ask_others() would skip a node without lanes, which can have connections all the same.
+awaitable<Json> count_banned_connections(Control* control, BanTarget target) {
+  Json call = target_json(target);
+  call["op"] = "ban_count";
+  Answer counting = answer_ban_count_call(control, call);
+  const HttpResponse own = co_await std::move(counting);
+  Json counts = parse_json(own.body).value_or(Json{});
+  auto connections = counts.at("connections").get<std::uint64_t>();
+  const std::vector<MemberFacts> members = control->members();
+  for (const MemberFacts& member : members) {
+    if (member.number == 0 || member.state == "self") continue;
+    Json part;
+    if (member.linked) {
+      auto calling =
+          call_node(control, member.number,
+                    make_request("POST", "/v1/internal/fleet", dump(call), ban_count_wait_s));
+      const HttpResponse response = co_await std::move(calling);
+      part = parse_json(response.body).value_or(Json{});
+    }
+    if (part.contains("connections")) {
+      connections += part.at("connections").get<std::uint64_t>();
+    } else {
+      counts["uncounted"].push_back(member.number);
+    }
+  }
+  counts["connections"] = connections;
+  co_return counts;
+}
+
+enum class BanChange : std::uint8_t { dry_run, put, put_for_flapping, remove };
 
 std::optional<HttpResponse> refuse_ban_change(const storage::Definitions& records,
                                               const BanTarget& target, BanChange change,
@@ -88,6 +125,14 @@ Answer change_ban(Call call, Ban ban, BanChange kind) {
   const bool was_banned = is_banned(*call.mirror->records(), ban.target, call.control->wall());
   if (auto refusal = refuse_ban_change(*call.mirror->records(), ban.target, kind, was_banned))
     co_return std::move(*refusal);
+  Json answer = kind == BanChange::remove ? target_json(ban.target) : ban_json(ban);
+  if (kind == BanChange::put || kind == BanChange::dry_run) {
+    auto counting = count_banned_connections(call.control, ban.target);
+    const Json counts = co_await std::move(counting);
+    answer.update(counts);
+    answer["dry_run"] = kind == BanChange::dry_run;
+  }
+  if (kind == BanChange::dry_run) co_return reply(answer);
   RecordSet::Change change{Bytes{storage::ban_kind}, ban.target.key(), std::nullopt, std::nullopt};
   if (kind != BanChange::remove) change.value = encode_ban(ban);
   auto changing = commit_record(call.control, std::move(change), call.request.abandoned);
@@ -100,7 +145,6 @@ Answer change_ban(Call call, Ban ban, BanChange kind) {
   }
   auto announcing = call.mirror->announce_change();
   const std::vector<std::uint16_t> missing = co_await std::move(announcing);
-  Json answer = kind == BanChange::remove ? target_json(ban.target) : ban_json(ban);
   if (kind == BanChange::remove) answer["deleted"] = true;
   if (!missing.empty()) answer["missing"] = missing;
   co_return reply(answer, was_banned ? 200 : 201);
@@ -142,11 +186,17 @@ Answer list_bans(Call call) {
                                static_cast<std::size_t>(*limit), call.control->wall()));
 }
 
-// PUT /v1/bans/KIND/VALUE
+// PUT /v1/bans/KIND/VALUE?dry_run=true
 Answer put_ban(Call call) {
   auto ban = parse_ban_request(call.request, call.control->wall());
   if (!ban) return refuse_ban_request(ban.error());
-  return change_ban(std::move(call), std::move(*ban), BanChange::put);
+  const auto is_dry = flag_parameter(call.request.query, "dry_run");
+  if (!is_dry) return refuse_ban_request(is_dry.error());
+  if (call.request.query.contains("dry_run") &&
+      text_parameter(call.request.query, "dry_run").empty())
+    return refuse_ban_request({Errc::invalid, "dry_run is empty; give true or false"});
+  return change_ban(std::move(call), std::move(*ban),
+                    *is_dry ? BanChange::dry_run : BanChange::put);
 }
 
 // DELETE /v1/bans/KIND/VALUE
@@ -162,6 +212,21 @@ Answer store_flapping_ban(Call call) {
   std::optional<Ban> ban = decode_ban(target.key(), call.request.body);
   if (!ban) return refuse_ban_request({Errc::invalid, "the record of the ban is malformed"});
   return change_ban(std::move(call), std::move(*ban), BanChange::put_for_flapping);
+}
+
+Answer answer_ban_count_call(Control* control, Json call) {
+  const auto target = BanTarget::parse(call.at("kind").get<Bytes>(), call.at("value").get<Bytes>());
+  if (!target) co_return refuse(target.error());
+  Question<std::uint64_t> question = [ban = Ban{*target}](ShardCore& core) {
+    BanList bans;
+    bans.put(ban);
+    return core.front().handshake().ban_check().count_banned(bans);
+  };
+  auto asking = ask_all<std::uint64_t>(control, std::move(question));
+  const std::vector<std::uint64_t> shards = co_await std::move(asking);
+  Json body;
+  body["connections"] = std::reduce(shards.begin(), shards.end());
+  co_return reply(body);
 }
 
 }  // namespace naru::broker

@@ -11,6 +11,7 @@ inline constexpr BytesView of_guest = "guest";
 Answer list_clients(Call call);
 Answer get_client(Call call);
 Answer get_refusal(Call call);
+Answer get_client_ban(Call call);
 Answer get_flapping(Call call);
 Answer start_trace(Call call);
 Answer read_trace(Call call);

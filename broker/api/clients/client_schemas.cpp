@@ -32,7 +32,12 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::client_schem
     created_at!int When it was made
     expires_at!int? When it ends
     only_user:str In a ban for flapping, the authenticated user to which it is limited; empty for clients without one
+    connections:int After a PUT, the connections on all nodes that the ban ends, counted just before
+    uncounted:[int] Nodes whose connections that count lacks
+    dry_run:bool After a PUT, whether it has only counted
     missing:[int] Nodes that have not confirmed the change)"},
+  {"ClientBan", "The ban of a client's id, or of the user of its persistent session", R"(
+    explain!str? A sentence that names the ban; null if there is none, or the client is connected)"},
   {"Bans", "A page of the bans that are in force", R"(
     bans![Ban] Ordered by kind and value
     next:str)"},

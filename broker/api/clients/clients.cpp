@@ -9,6 +9,7 @@
 #include "broker/api/clients/client_walk.hpp"
 #include "broker/api/clients/delivery_explanation.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/session/front/front.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "storage/base/log.hpp"
 
@@ -156,6 +157,22 @@ Answer get_client(Call call) {
     Json delivery = co_await std::move(explaining);
     body["delivery"] = std::move(delivery);
   }
+  co_return reply(body);
+}
+
+// GET /v1/clients/CLIENT_ID/ban
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature of a route.
+Answer get_client_ban(Call call) {
+  const Bytes client_id = call.request.path[2];
+  Question<Bytes> question = [client_id](ShardCore& core) {
+    const ClientFacts client = find_client(core, client_id).value_or(ClientFacts{});
+    if (client.connected) return Bytes{};
+    return core.front().handshake().ban_check().find_cause_by_name(client_id, client.user);
+  };
+  auto asking = ask<Bytes>(call.control, call.control->shard_of(client_id), std::move(question));
+  const Bytes cause = co_await std::move(asking);
+  Json body;
+  body["explain"] = cause.empty() ? Json{} : Json("It cannot connect, because " + cause + ".");
   co_return reply(body);
 }
 

@@ -1,6 +1,8 @@
 // broker/session/front/ban_check.cpp
 #include "broker/session/front/ban_check.hpp"
 
+#include <algorithm>
+
 #include "broker/auth/ban_list.hpp"
 
 namespace naru::broker {
@@ -42,6 +44,21 @@ void BanCheck::disconnect_banned(const BanList& bans) {
     // MQTT allows 0x8A (Banned) only in CONNACK.
     disconnector_.disconnect(*c, mqtt::ReasonCode::administrative_action, "banned");
   }
+}
+
+std::uint64_t BanCheck::count_banned(const BanList& bans) const {
+  std::uint64_t count = 0;
+  for (const auto& c : context_.connections) {
+    if (c->is_accepted() && !find_cause(bans, *c).empty()) ++count;
+  }
+  return count;
+}
+
+Bytes BanCheck::find_cause_by_name(BytesView client_id, BytesView user) const {
+  const std::shared_ptr<const BanList> bans = gate_.bans();
+  if (!bans || std::ranges::count(context_.settings.bridge_clients, client_id) != 0) return {};
+  const Ban* const ban = bans->find({client_id, user, {}, user}, context_.wall);
+  return ban != nullptr ? describe_ban(*ban) : Bytes{};
 }
 
 Bytes BanCheck::find_cause(const BanList& bans, const Connection& c) const {

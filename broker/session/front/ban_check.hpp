@@ -23,6 +23,11 @@ class BanCheck {
   bool rejects_authenticated(Connection& c);
   // Disconnects the accepted clients to which one of these bans applies.
   void disconnect_banned(const BanList& bans);
+  // Returns the number of connections that disconnect_banned() would end.
+  std::uint64_t count_banned(const BanList& bans) const;
+  // Returns the cause for which a client with these names would be refused, or an empty string.
+  // Bans of addresses are not considered.
+  Bytes find_cause_by_name(BytesView client_id, BytesView user) const;
 
  private:
   BytesView banned_id_of(const Connection& c, BytesView client_id, BytesView user) const;

@@ -22,6 +22,7 @@ ROUTES_BY_ROLE = {
         GET /v1/campaigns/{id}/results
         GET /v1/clients
         GET /v1/clients/{client_id}
+        GET /v1/clients/{client_id}/ban
         GET /v1/clients/{client_id}/flapping
         GET /v1/clients/{client_id}/refusal
         GET /v1/commands

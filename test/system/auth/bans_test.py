@@ -9,9 +9,10 @@ import pytest
 
 from cluster_actions import await_format, metric, names_on, naru, restore, run_naru
 from http_api import audit_records, client_of, with_api
-from narud_server import Server, wait_until
+from narud_server import Server, naru_binary, wait_until
 from raw_mqtt import V5, V311, Client, Kind, connect_packet, keep
 from raw_websocket import Websocket
+from terminal_session import QUESTION, type_line
 from tokens import Keys, token
 
 BANNED, ADMINISTRATIVE_ACTION, BAD_PASSWORD = 0x8A, 0x98, 0x86
@@ -66,7 +67,7 @@ def test_a_ban_disconnects_and_refuses_and_keeps_the_queue(start, join, version,
     car.subscribe("inbox", 1)
     other = join(node, V5, "depot/car2", username="bob")
     said = naru(node, "ban", "add", kind, value, "--reason", "floods")
-    assert said == f"{kind} {value} is banned until the ban is removed\n"
+    assert said == f"{kind} {value} is banned until the ban is removed; this ends 1 connection\n"
     car.expect_refusal(ADMINISTRATIVE_ACTION)
     assert naru(node, "bans").endswith("\t-\tfloods\n")
     assert "is banned (floods)" in naru(node, "clients", "explain", "depot/car")
@@ -82,6 +83,50 @@ def test_a_ban_disconnects_and_refuses_and_keeps_the_queue(start, join, version,
     assert car.connack.session_present and car.take().payload == b"kept"
     changes = [each["operation"] for each in audit_records(node)]
     assert changes == ["putBan", "deleteBan"]
+
+
+@pytest.mark.both_modes
+def test_a_ban_counts_its_connections_on_all_nodes(start_cluster, join):
+    nodes = await_format(start_cluster())
+    for number in range(6):
+        join(nodes[number % 3], V5, f"car{number}", username="fleet")
+    join(nodes[0], V5, "other")
+    for node in nodes:
+        status, answer = node.api("PUT", path_of("address", "127.0.0.1") + "?dry_run=true", {})
+        assert (status, answer["connections"], answer["dry_run"]) == (200, 7, True)
+    for value in "", "perhaps":
+        assert nodes[0].api("PUT", path_of("user", "fleet") + f"?dry_run={value}", {})[0] == 400
+    assert banned(nodes[0]) == []
+    slip = run_naru(nodes[1], "bans", "add", "user", "car1")
+    assert slip.returncode == 0 and "matches no connected client" in slip.stderr
+    meant = run_naru(nodes[2], "bans", "add", "user", "fleet")
+    assert meant.stdout.endswith("this ends 6 connections\n") and meant.stderr == ""
+
+
+def test_a_typed_ban_of_many_connections_asks(start, join, tmp_path):
+    node = start()
+    for user, count in ("few", 10), ("many", 11), ("more", 11), ("most", 11):
+        for number in range(count):
+            join(node, V5, f"{user}{number}", username=user)
+    add = f"{naru_binary()} --socket {node.api_socket} bans add user"
+    screen = type_line(f"{add} many", tmp_path)
+    assert "would end 11 connections" in screen and QUESTION in screen and "status=1" in screen
+    for line in f"{add} few", f"{add} more --yes", f"sh -c '{add} most; true'":
+        assert QUESTION not in type_line(line, tmp_path)
+    assert banned(node) == ["few", "more", "most"]
+
+
+@pytest.mark.both_modes
+def test_explain_names_a_ban_before_the_client_connects(start_cluster, join):
+    nodes = await_format(start_cluster())
+    join(nodes[0], V5, "parked", username="alice", **keep(V5)).disconnect()
+    wait_until(lambda: not nodes[0].get("/v1/clients/parked")["connected"])
+    assert "banned" not in naru(nodes[0], "clients", "explain", "parked")
+    ban(nodes[0], "user", "alice", reason_text="stolen")
+    ban(nodes[0], "client", "unseen")
+    for node in nodes:
+        assert "the user is banned (stolen)" in naru(node, "clients", "explain", "parked")
+        assert "the client id is banned" in run_naru(node, "clients", "explain", "unseen").stdout
 
 
 def test_a_ban_survives_a_crash_and_a_restore(start, tmp_path):
@@ -268,7 +313,7 @@ def test_a_node_that_was_down_learns_of_a_ban(start_cluster):
     absent.kill9()
     answer = wait_until(lambda: (result := second.api("PUT", path_of("client", "new"), {}))[0] < 300
                         and result[1], 60)
-    assert len(answer["missing"]) == 1
+    assert len(answer["missing"]) == 1 and answer["uncounted"] == answer["missing"]
     absent.start()
 
     def code_of(client_id):

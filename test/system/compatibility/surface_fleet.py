@@ -75,7 +75,7 @@ def observe_bans(observer, node):
     observe_all(
         observer, node,
         (f"PUT {path}", {"reason_text": "test", "expires_s": 600}), (f"PUT {path}", {}),
-        "GET /v1/bans", f"DELETE {path}",
+        "GET /v1/bans", "GET /v1/clients/{taxi}/ban", f"DELETE {path}",
         ("bans add", "user", "new"), "bans list", ("bans remove", "user", "new"))
 
 

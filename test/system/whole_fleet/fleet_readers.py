@@ -94,6 +94,7 @@ def nothing_held_or_lost(read, _model):
     assert read.get("open-trips")["trips"] == read.json("trip open") == []
     assert read.get("clients/{}/refusal", "never-refused")["refusal"] is None
     assert read.get("clients/{}/flapping", "never-connected")["flapping"] is None
+    assert read.get("clients/{}/ban", "never-banned")["explain"] is None
     assert read.get("bans")["bans"] == read.json("bans list") == []
     assert read.get("lanes/lost")["empty"] == []
 

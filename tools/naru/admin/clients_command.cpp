@@ -80,6 +80,10 @@ Outcome run_explain(ControlClient& broker, bool json, const ClientsOptions& opti
     told.insert(told.begin(), std::string{"The client would "} + (receives ? "" : "not ") +
                                   "receive a publish to " + options.topic + ".");
   }
+  if (const auto ban = broker.get(client_path(options.client_id) + "/ban")) {
+    const Json sentence = find_member(*ban, "explain");
+    if (sentence.is_string()) told.push_back(sentence);
+  }
   if (json) {
     Json answer{{"client_id", options.client_id}, {"known", known}, {"explanation", told}};
     if (!options.topic.empty()) answer["receives"] = receives;

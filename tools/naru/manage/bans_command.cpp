@@ -5,15 +5,21 @@
 
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/commands.hpp"
+#include "tools/naru/cli/confirmation.hpp"
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/seconds_option.hpp"
+#include "tools/naru/manage/record_loss.hpp"
 
 namespace naru::tools {
 namespace {
 
+// A typed ban that would end more connections asks first.
+constexpr std::uint64_t unasked_connections_max = 10;
+
 struct BanOptions {
   std::string kind, value, reason;
   std::uint64_t expires_s = 0;
+  Confirmation confirmation;
 };
 
 std::string ban_path(const BanOptions& options) {
@@ -24,10 +30,32 @@ std::string banned_name(const Json& ban) {
   return member_cell(ban, "kind") + " " + printable(member_cell(ban, "value"));
 }
 
+std::uint64_t ended_connections(const Json& ban) {
+  return ban.value("connections", std::uint64_t{0});
+}
+
+std::string ended_connections_text(const Json& ban) {
+  return (ban.contains("uncounted") ? "at least " : "") +
+         count_text(ended_connections(ban), "connection");
+}
+
+Result<void> confirm_ban(ControlClient& broker, const BanOptions& options, const Json& body) {
+  if (!is_typed_on_terminal() || !options.confirmation.is_needed(broker)) return {};
+  const auto ban = broker.call({.method = "PUT",
+                                .path = ban_path(options) + "?dry_run=true",
+                                .body = json_text(body),
+                                .limit = cluster_change_time});
+  if (!ban) return ban.error();
+  if (ended_connections(*ban) <= unasked_connections_max) return {};
+  return options.confirmation.require(
+      broker, "the ban of " + banned_name(*ban) + " would end " + ended_connections_text(*ban));
+}
+
 Outcome add_ban(ControlClient& broker, bool json, const BanOptions& options) {
   Json body = Json::object();
   if (!options.reason.empty()) body["reason_text"] = options.reason;
   if (options.expires_s != 0) body["expires_s"] = options.expires_s;
+  if (const auto meant = confirm_ban(broker, options, body); !meant) return meant.error();
   const auto ban = broker.call({.method = "PUT",
                                 .path = ban_path(options),
                                 .body = json_text(body),
@@ -35,7 +63,17 @@ Outcome add_ban(ControlClient& broker, bool json, const BanOptions& options) {
   if (!ban) return ban.error();
   const std::string end =
       options.expires_s == 0 ? "the ban is removed" : time_cell(*ban, "expires_at");
-  print_answer(*ban, json, banned_name(*ban) + " is banned until " + end + "\n");
+  print_answer(*ban, json,
+               banned_name(*ban) + " is banned until " + end + "; this ends " +
+                   ended_connections_text(*ban) + "\n");
+  if (ban->contains("uncounted")) {
+    print_error("the connections of nodes " + broker.members().list(ban->at("uncounted")) +
+                " could not be counted");
+  } else if (ended_connections(*ban) == 0) {
+    print_error(
+        "the ban matches no connected client; if it should, compare its kind and value "
+        "with `naru clients list --connected`");
+  }
   if (options.kind != "address" && options.value.find('*') != std::string::npos)
     print_error("* is not a wildcard in a ban; only this exact name is banned");
   warn_of_unreached_nodes(broker, *ban);
@@ -87,6 +125,7 @@ void add_bans_command(CLI::App& app, Invocation& invocation) {
       ->transform(seconds_between(1, std::uint64_t{3650} * 86'400));
   add_nonempty(add, "--reason", "TEXT", options->reason,
                "Show this in the list and the log; the client does not see it");
+  options->confirmation.add_flag(add);
   add_api_command(bans, invocation,
                   {"list", "List the bans that are in force", "bans list --json", list_bans});
   CLI::App& remove = add_api_command(
