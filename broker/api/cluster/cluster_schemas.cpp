@@ -116,6 +116,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::cluster_sche
   {"ClusterState", "The cluster, as the responding node sees it", R"(
     state!ClusterHealth
     replicated!bool Whether lanes have replicas
+    drained:[int] The drained members of a replicated cluster
     notice:str The risk of an unreplicated cluster
     clock_offset_ms:signed Positive if this node's clock is ahead)"},
   {"Replication", "The replication of all lanes", R"(
@@ -164,6 +165,8 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::cluster_sche
     step:MoveStep
     waiting:int Lanes that have not moved yet
     failure:str? What keeps it from finishing
+    catching_up:bool Whether the failure ends once reachable replicas are in sync
+    stop_conflicts:[int] Other drained members that must not be stopped at the same time
     rate:int? The limit of its disconnects a second
     lanes:int Lanes that it still leads
     connections:int Clients that are still connected

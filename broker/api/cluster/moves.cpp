@@ -9,6 +9,7 @@
 #include "broker/api/call/all_nodes.hpp"
 #include "broker/api/call/control.hpp"
 #include "broker/api/call/disconnect_pace.hpp"
+#include "broker/api/call/drain_facts.hpp"
 #include "broker/api/call/replication_facts.hpp"
 #include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/api/metrics/scrape.hpp"
@@ -150,6 +151,14 @@ Answer run_on_node(Call call, Answer (*route)(Call)) {
 
 Answer own_moves(Call call) { co_return reply(moving_json(call.control->lanes()->moving())); }
 
+// Returns the other drained members that must not be stopped at the same time as this node.
+std::vector<std::uint16_t> list_stop_conflicts(const ReplicationStatus& status,
+                                               const std::vector<MemberFacts>& members) {
+  std::vector<std::uint16_t> needed = needed_drained_members(status, members);
+  if (std::erase(needed, own_number(members)) == 0) needed.clear();
+  return needed;
+}
+
 // GET /v1/drain: what is still on this node. `safe`: nothing is, and it can be stopped for good.
 Answer own_drain(Call call) {
   LaneControl* const control = call.control->lanes();
@@ -164,6 +173,10 @@ Answer own_drain(Call call) {
   auto status = control->replication();
   const std::uint16_t self = own_number(call.control->members());
   Json body = moving_json(moving);
+  if (status) {
+    body["catching_up"] = awaits_only_replicas(*status, self);
+    body["stop_conflicts"] = list_stop_conflicts(*status, call.control->members());
+  }
   const bool is_needed = status && groups_needing(*status, self) != 0;
   if (is_needed) {
     status->groups.resize(cluster::lane_count);  // The last group is the cluster log.

@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/control.hpp"
+#include "broker/api/call/drain_facts.hpp"
 #include "broker/api/call/replication_facts.hpp"
 #include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/config/alert_catalog.hpp"
@@ -73,6 +74,7 @@ Json cluster_json(Control& control) {
   Json json{{"state", cluster_state(members, status, is_changing(control, status.has_value()))},
             {"replicated", status.has_value()}};
   if (!status) json["notice"] = unreplicated_notice;
+  if (status) json["drained"] = drained_members(*status, members);
   const auto self = std::ranges::find(members, "self", &MemberFacts::state);
   if (self != members.end()) json["clock_offset_ms"] = self->details.clock_offset.value_or(0);
   return json;

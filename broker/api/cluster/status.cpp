@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/ask.hpp"
+#include "broker/api/call/drain_facts.hpp"
 #include "broker/api/clients/client_facts.hpp"
 #include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/api/cluster/nodes.hpp"
@@ -106,13 +107,17 @@ Json status_json(const NodeFacts& facts, std::uint16_t shards, const Scrape& tot
 }
 
 // A warning that this node has too, such as a paused sink, is listed once.
-std::vector<std::string> cluster_warnings(const Control& control, const NodeFacts& facts) {
+std::vector<std::string> cluster_warnings(Control& control, const NodeFacts& facts) {
   std::vector<std::string> warnings = control.own_warnings(facts);
   for (const MemberFacts& member : control.members()) {
     for (const std::string& each : member.details.warnings) {
       if (std::ranges::count(warnings, each) == 0)
         warnings.push_back("on " + member_label(member) + ": " + each);
     }
+  }
+  if (const auto status = control.replication()) {
+    if (std::string warning = drain_warning(*status, control.members()); !warning.empty())
+      warnings.push_back(std::move(warning));
   }
   return warnings;
 }

@@ -13,17 +13,30 @@ namespace naru::tools {
 namespace {
 
 constexpr std::chrono::milliseconds look_every{500};
+// A handover is confirmed within a second. Replicas that take this long are behind.
+constexpr std::chrono::seconds catch_up_patience{5};
 
 struct DrainOptions {
   bool undo = false;
   unsigned rate = 0;  // 0: not given.
 };
 
-std::string left_text(ControlClient& broker, const Json& drain) {
+std::string left_text(ControlClient& broker, const Json& drain, bool is_overdue) {
   std::string text = member_cell(drain, "lanes") + " lanes, " + member_cell(drain, "connections") +
                      " clients, " + member_cell(drain, "spooled") + " publishes for other nodes";
   const Json failure = find_member(drain, "failure");
-  return failure.is_string() ? text + "; blocked: " + broker.members().expand(cell(failure)) : text;
+  if (!failure.is_string()) return text;
+  if (find_member(drain, "catching_up") == Json(true) && !is_overdue)
+    return text + "; waiting for the other replicas";
+  return text + "; blocked: " + broker.members().expand(cell(failure));
+}
+
+void warn_of_stop_conflicts(ControlClient& broker, const Json& drain) {
+  for (const Json& other : find_member(drain, "stop_conflicts")) {
+    print_error("node " + broker.members().label(other) +
+                " is drained too, and must not be stopped at the same time as this node, or the "
+                "cluster would lose a majority; run naru drain --undo on the node that stays");
+  }
 }
 
 Outcome run_undo(ControlClient& broker) {
@@ -53,6 +66,8 @@ Outcome run_drain(ControlClient& broker, bool json, const DrainOptions& options)
   const auto begun = broker.call({.method = "POST", .path = path});
   if (!begun) return begun.error();
   std::string told;
+  Json lanes;
+  auto progress_at = std::chrono::steady_clock::now();
   while (true) {
     const auto drain = broker.get("/v1/drain");
     if (!drain) return drain.error();
@@ -60,10 +75,15 @@ Outcome run_drain(ControlClient& broker, bool json, const DrainOptions& options)
       return Error{Errc::refused, "the drain was cancelled"};
     }
     if (find_member(*drain, "safe") == Json(true)) {
+      warn_of_stop_conflicts(broker, *drain);
       print_answer(*drain, json, "safe to stop\n");
       return ExitCode::done;
     }
-    const std::string left = left_text(broker, *drain);
+    const auto now = std::chrono::steady_clock::now();
+    if (find_member(*drain, "lanes") != lanes || !find_member(*drain, "failure").is_string())
+      progress_at = now;
+    lanes = find_member(*drain, "lanes");
+    const std::string left = left_text(broker, *drain, now - progress_at > catch_up_patience);
     if (!json && left != told) print("remaining: " + left + "\n");
     told = left;
     std::this_thread::sleep_for(look_every);

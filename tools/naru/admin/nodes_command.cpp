@@ -56,6 +56,9 @@ Outcome run_nodes(ControlClient& broker, bool json, const NodesOptions& options)
     print_json(*nodes);
   } else {
     print(nodes_text(*nodes, shape, options.is_wide));
+    // Scripts count the lines of the tabular output.
+    if (const std::string drained = drained_text(*nodes); shape == Shape::tabs && !drained.empty())
+      print_error("drained: " + drained);
     print_cluster_notice(*nodes);
   }
   return ExitCode::done;

@@ -29,6 +29,16 @@ std::string laneless_text(const Json& answer) {
   return text;
 }
 
+std::string drained_text(const Json& answer) {
+  const MemberLabels labels{answer};
+  std::string text;
+  for (const Json& node : find_member(answer, "nodes")) {
+    if (find_member(node, "draining") != Json(true)) continue;
+    text += (text.empty() ? "node " : ", node ") + labels.label(find_member(node, "number"));
+  }
+  return text;
+}
+
 void print_cluster_notice(const Json& answer) {
   const Json notice = find_member(find_member(answer, "cluster"), "notice");
   if (notice.is_string()) print_error(cell(notice));
@@ -70,6 +80,8 @@ std::string nodes_text(const Json& answer, Shape shape, bool is_wide) {
                 " is held back by the nodes " + MemberLabels{answer}.list(holders) +
                 ": they are unreachable, run an earlier release or have max_format_version\n";
   }
+  if (const std::string drained = drained_text(answer); shape != Shape::tabs && !drained.empty())
+    problems.insert(0, "drained: " + drained + "\n");
   std::string usage = shape == Shape::tabs ? "" : usage_table(nodes);
   if (!usage.empty()) usage.insert(0, "\n");
   return table.text(shape) + usage + laneless_text(answer) + problems;

@@ -17,6 +17,8 @@ namespace naru::tools {
 std::string nodes_text(const Json& answer, Shape shape, bool is_wide = false);
 // A sentence for each member that came when all lanes had a home. Empty: there is none.
 std::string laneless_text(const Json& answer);
+// Returns "node 1 (node-1), node 2 (node-2)", or an empty string if no member is drained.
+std::string drained_text(const Json& answer);
 
 // Prints to stderr that the cluster is unreplicated, if the status or the list of nodes says so.
 void print_cluster_notice(const Json& answer);

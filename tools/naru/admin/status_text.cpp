@@ -10,6 +10,7 @@
 
 #include "broker/text/format_size.hpp"
 #include "storage/base/behaviour.hpp"
+#include "tools/naru/admin/nodes_text.hpp"
 #include "tools/naru/admin/usage_text.hpp"
 #include "tools/naru/cli/member_labels.hpp"
 #include "tools/naru/cli/time_argument.hpp"
@@ -318,6 +319,7 @@ std::string status_text(const Json& status, const Json& nodes) {
   append_status_row(out, "node", summarize_node(status));
   append_status_row(out, "behaviour", summarize_behaviour(status));
   append_status_row(out, "members", summarize_members(nodes));
+  append_status_row(out, "drained", drained_text(nodes));
   if (const Json cluster = find_member(status, "cluster"); cluster.is_object()) {
     append_status_row(out, "cluster", member_cell(cluster, "state"));
     if (cluster.contains("notice"))
