@@ -239,8 +239,8 @@ def test_sink_posts_each_event_in_the_form_of_its_service(machine, sink):
     sections, replaced = re.subn(r"(?m)^url https://[^/]+", f"url {service.url}", sections)
     assert replaced == 1
     broker = machine.start("", PACKAGE_SECTIONS + sections)
-    publish = block("notifications.md", "sh").replace("pub", f"pub -p {broker.port}")
-    machine.shell(publish + publish.replace("12", "30"))
+    publish = block("notifications.md", "sh")
+    machine.shell((publish + publish.replace("12", "30")).replace("pub", f"pub -p {broker.port}"))
 
     def notifications():
         """Each event once, because a sink may repeat a request."""
