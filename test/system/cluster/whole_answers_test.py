@@ -22,7 +22,7 @@ RECORDS = "/v1/streams/telemetry/records"
 OF_ONE_NODE = re.compile(
     r"/v1/(status|health/.*|metrics|identity|openapi.json|nodes|lanes.*|drain|routes|topics|store"
     r"|retained|alerts|trips|zones|zone-shapes|sink-options|ca/certificates|streams/.*/lanes"
-    r"|clients/.*/refusal)"
+    r"|clients/.*/refusal|clients/.*/traces/.*|config/message-expiry)"
 )
 # Their counters belong to nodes, so only their shape is compared.
 COUNTERS = ("/v1/history", "/v1/rules")
