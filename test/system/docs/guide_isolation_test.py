@@ -12,6 +12,7 @@ from access_service import AccessService
 from cluster_actions import naru
 from identity_provider import Signer, running_provider
 from narud_server import ROOT, naru_binary, narud_binary
+from proxy_headers import proxy_header
 from raw_mqtt import WAIT, Client, keep
 from raw_websocket import Websocket
 from tokens import Keys
@@ -60,20 +61,24 @@ class Site:
 
     def localize(self, text):
         text = re.sub(r"(?m)^listener .*", "listener auto 127.0.0.1", text)
+        text = re.sub(r"(?m)^trusted_proxy .*", "trusted_proxy 127.0.0.1", text)
         text = re.sub(r"(?m)^(jwt_jwks_url) .*", rf"\1 {self.provider.url}", text)
         text = re.sub(r"(?m)^(\w+_http_url) .*", rf"\1 {self.service.url}", text)
         # The harness allows anonymous clients unless the text has the option's name.
         return text.replace("/etc/naru", str(self.etc)) + "# allow_anonymous is not changed.\n"
 
-    def dial(self, port, listener, certificate=None):
+    def dial(self, port, listener, certificate=None, name=""):
         stream = socket.create_connection(("127.0.0.1", port), timeout=WAIT)
         if "enable_proxy_protocol" in listener:
-            stream.sendall(PROXY_HEADER)
+            stream.sendall(proxy_header(name=name.encode()) if "trusted_proxy" in listener
+                           else PROXY_HEADER)
         if "certfile" in listener:
             context = self.ca.authority.context(certificate)
             stream = context.wrap_socket(stream, server_hostname="localhost")
         if origin := re.search(r"websockets_origin (.*)", listener):
             stream = Websocket(stream, Origin=origin[1])
+        elif "protocol websockets" in listener:
+            stream = Websocket(stream)
         self.ca.clients.append(Client(0, stream=stream))
         return self.ca.clients[-1]
 
@@ -83,7 +88,7 @@ class Site:
             self.ca.issue(broker, car) if "device-ca" in listener else self.certificates[car]
         )
         password = self.signer.token(car, iss=ISSUER, aud="mqtt") if "jwt_" in listener else car
-        client = self.dial(port, listener, certificate)
+        client = self.dial(port, listener, certificate, car)
         client.connect("car-1", username=car, password=password, **keep(client.version))
         return client
 

@@ -22,6 +22,7 @@ from certificates import Authority
 from http_api import ApiClient, audit_records, await_record_set, create_token, new_address
 from narud_server import ROOT, narud_binary, wait_until
 from ports import free_port
+from proxy_headers import proxy_header
 from raw_mqtt import V5, Client, connect_packet
 from raw_websocket import Websocket
 
@@ -198,13 +199,6 @@ def test_a_proxy_on_a_unix_socket(start_broker, tmp_path_factory):
         stream.connect(path)
         Client(0, V5, stream=Websocket(stream, X_Forwarded_For="203.0.113.9")).connect("car")
         assert broker.session("car")["address"] == "203.0.113.9:0"
-
-
-def proxy_header(source="203.0.113.9", name=b"car1"):
-    """Returns a header of version 2 that reports a verified certificate."""
-    tls = b"\x07\0\0\0\0" + struct.pack(">BH", 0x22, len(name)) + name
-    body = socket.inet_aton(source) + bytes(4) + struct.pack(">HHBH", 41000, 1, 0x20, len(tls))
-    return b"\r\n\r\n\0\r\nQUIT\n\x21\x11" + struct.pack(">H", len(body + tls)) + body + tls
 
 
 @pytest.mark.parametrize(
