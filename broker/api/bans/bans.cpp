@@ -67,7 +67,6 @@ Result<Ban> parse_ban_request(const HttpRequest& request, WallMillis now) {
 }
 
 // Returns `connections`, which a ban of the target would end, and the nodes that are `uncounted`.
-// ask_others() would skip a node without lanes, which can have connections all the same.
 awaitable<Json> count_banned_connections(Control* control, BanTarget target) {
   Json call = target_json(target);
   call["op"] = "ban_count";
@@ -75,23 +74,14 @@ awaitable<Json> count_banned_connections(Control* control, BanTarget target) {
   const HttpResponse own = co_await std::move(counting);
   Json counts = parse_json(own.body).value_or(Json{});
   auto connections = counts.at("connections").get<std::uint64_t>();
-  const std::vector<MemberFacts> members = control->members();
-  for (const MemberFacts& member : members) {
-    if (member.number == 0 || member.state == "self") continue;
-    Json part;
-    if (member.linked) {
-      auto calling =
-          call_node(control, member.number,
-                    make_request("POST", "/v1/internal/fleet", dump(call), ban_count_wait_s));
-      const HttpResponse response = co_await std::move(calling);
-      part = parse_json(response.body).value_or(Json{});
-    }
-    if (part.contains("connections")) {
-      connections += part.at("connections").get<std::uint64_t>();
-    } else {
-      counts["uncounted"].push_back(member.number);
-    }
+  auto calling = call_every_member(
+      control, make_request("POST", "/v1/internal/fleet", dump(call), ban_count_wait_s));
+  const OtherNodes others = co_await std::move(calling);
+  for (const OtherNodes::Told& each : others.told) {
+    const Json part = parse_json(each.body).value_or(Json::object());
+    connections += part.value("connections", std::uint64_t{0});
   }
+  if (!others.silent.empty()) counts["uncounted"] = others.silent;
   counts["connections"] = connections;
   co_return counts;
 }

@@ -30,6 +30,26 @@ awaitable<OtherNodes> ask_others(Control* control, Bytes target, const char* met
   co_return others;
 }
 
+awaitable<OtherNodes> call_every_member(Control* control, HttpRequest request) {
+  OtherNodes others;
+  const std::vector<MemberFacts> members = control->members();
+  for (const MemberFacts& member : members) {
+    if (member.number == 0 || member.state == "self") continue;
+    if (!member.linked) {
+      others.silent.push_back(member.number);
+      continue;
+    }
+    auto calling = call_node(control, member.number, request);
+    HttpResponse response = co_await std::move(calling);
+    if (response.status == 200) {
+      others.told.push_back({member.number, std::move(response.body)});
+    } else {
+      others.silent.push_back(member.number);
+    }
+  }
+  co_return others;
+}
+
 awaitable<void> await_fresh_status(Control* control) {
   const std::optional<ReplicationStatus> first = control->replication();
   while (first && control->replication().value_or(*first).counts.ticks < first->counts.ticks + 2) {

@@ -25,6 +25,10 @@ struct OtherNodes {
 // asked.
 awaitable<OtherNodes> ask_others(Control* control, Bytes target, const char* method = "GET");
 
+// Sends the request to every other member, also to one without lanes, which can have connections.
+// A member that does not respond with status 200 is `silent`.
+awaitable<OtherNodes> call_every_member(Control* control, HttpRequest request);
+
 // Waits until Control::replication() reflects everything that happened before the call.
 awaitable<void> await_fresh_status(Control* control);
 

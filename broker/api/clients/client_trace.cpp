@@ -113,23 +113,16 @@ awaitable<Json> step_trace_elsewhere(Control* control, TraceSpec spec, TraceStep
             {"payload_bytes", spec.payload_bytes}};
   Json lines = std::move(own["lines"]);
   auto dropped = own["dropped"].get<std::uint64_t>();
-  const std::vector<MemberFacts> members = control->members();
-  for (const MemberFacts& member : members) {
-    if (member.number == 0 || member.state == "self") continue;
-    Json part;
-    if (member.linked) {
-      auto calling =
-          call_node(control, member.number, make_request("POST", target, {}, trace_peer_seconds));
-      const HttpResponse response = co_await std::move(calling);
-      if (response.status == 200) part = parse_json(response.body).value_or(Json{});
-    }
-    if (part.is_object()) {
-      for (Json& line : part["lines"]) lines.push_back(std::move(line));
-      dropped += part["dropped"].get<std::uint64_t>();
-    } else {
-      page["missing"].push_back(member.number);
-      page["missing_names"].push_back(member_label(member));
-    }
+  auto calling = call_every_member(control, make_request("POST", target, {}, trace_peer_seconds));
+  const OtherNodes others = co_await std::move(calling);
+  for (const OtherNodes::Told& each : others.told) {
+    Json part = parse_json(each.body).value_or(Json::object());
+    for (Json& line : part["lines"]) lines.push_back(std::move(line));
+    dropped += part.value("dropped", std::uint64_t{0});
+  }
+  for (const std::uint16_t member : others.silent) {
+    page["missing"].push_back(member);
+    page["missing_names"].push_back(member_label(control->members(), member));
   }
   std::stable_sort(lines.begin(), lines.end(),
                    [](const Json& a, const Json& b) { return a.at("at") < b.at("at"); });
