@@ -5,6 +5,7 @@
 
 #include "tools/naru/admin/lane_commands.hpp"
 #include "tools/naru/cli/api_command.hpp"
+#include "tools/naru/cli/member_labels.hpp"
 #include "tools/naru/cli/output.hpp"
 
 namespace naru::tools {
@@ -22,8 +23,7 @@ void print_balance_table(const Json& answer, bool is_plan) {
   Table table{is_plan ? Table::Row{"NODE", "CONNECTIONS", "SURPLUS", "NOTE"}
                       : Table::Row{"NODE", "BEFORE", "DISCONNECTED", "AFTER", "NOTE"}};
   for (const Json& node : find_member(answer, "nodes")) {
-    Table::Row row{member_cell(node, node.contains("name") ? "name" : "address"),
-                   member_cell(node, "before"),
+    Table::Row row{name_or_address(node), member_cell(node, "before"),
                    member_cell(node, is_plan ? "surplus" : "disconnected")};
     if (!is_plan) row.push_back(member_cell(node, "after"));
     const bool is_accepting = find_member(node, "accepting") == Json(true);
