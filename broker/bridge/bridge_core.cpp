@@ -51,8 +51,8 @@ void BridgeCore::go_idle(Instant now) {
   due_ = now;
 }
 
-void BridgeCore::report(BridgeEvent::Kind kind, Bytes text) {
-  events_.push_back({kind, std::move(text), address_});
+void BridgeCore::report(BridgeEvent::Kind kind, Bytes text, BridgeFault fault) {
+  events_.push_back({kind, std::move(text), address_, fault});
 }
 
 bool BridgeCore::next_event(BridgeEvent& out) {
@@ -92,12 +92,12 @@ void BridgeCore::stop(BytesView why) {
   due_ = Instant::never();
 }
 
-void BridgeCore::leave(BytesView why, Instant now) {
+void BridgeCore::leave(BytesView why, Instant now, BridgeFault fault) {
   const bool was_up = state_ == State::relaying;
   part(false);
   // An outage is told once, and again when an address has another reason.
   const bool known = std::ranges::find(told_, why) != told_.end();
-  if (was_up || !known) report(BridgeEvent::Kind::down, Bytes{why});
+  if (was_up || !known) report(BridgeEvent::Kind::down, Bytes{why}, fault);
   told_[address_] = why;
   if (settings_.once && state_ != State::preparing) {
     state_ = State::over;
@@ -119,7 +119,9 @@ void BridgeCore::on_lost(Side side, BytesView why, Instant now) {
   // Perhaps it did not understand how we said hello.
   const bool unanswered = state_ == State::greeting && side == Side::remote;
   if (unanswered && choice().on_closed()) return dial(now);
-  leave(why, now);
+  // The TLS library and a broker's DISCONNECT state this cause only in words.
+  const bool names_certificate = why.find("certificate") != BytesView::npos;
+  leave(why, now, names_certificate ? BridgeFault::certificate : BridgeFault::none);
 }
 
 void BridgeCore::on_preferred_back(Instant now) {

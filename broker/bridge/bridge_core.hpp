@@ -29,6 +29,13 @@
 
 namespace naru::broker {
 
+// Why a bridge is down, where another attempt is unlikely to help.
+enum class BridgeFault : std::uint8_t {
+  none,         // The bridge is up, or the cause can pass by itself.
+  rejected,     // A broker has answered CONNECT with a failure.
+  certificate,  // The TLS library or a broker has named a certificate as the cause.
+};
+
 struct BridgeEvent {
   enum class Kind : std::uint8_t {
     up,       // text: how it speaks.
@@ -39,7 +46,8 @@ struct BridgeEvent {
   };
   Kind kind = Kind::down;
   Bytes text;
-  std::size_t address = 0;  // Which it was about.
+  std::size_t address = 0;                // Which it was about.
+  BridgeFault fault = BridgeFault::none;  // Only for Kind::down.
 };
 
 // How far the queue of our session has got, in its numbers.
@@ -103,7 +111,7 @@ class BridgeCore {
   void wish(Side side, Instant now);
   void dial(Instant now);
   void go_idle(Instant now);
-  void leave(BytesView why, Instant now);
+  void leave(BytesView why, Instant now, BridgeFault fault = BridgeFault::none);
   void part(bool tell);
   void greet_remote();
   void greet_local();
@@ -122,7 +130,7 @@ class BridgeCore {
   void unsubscribe(Side side);
   void notify(Side side, bool up);
   void finish_preparing(Instant now);
-  void report(BridgeEvent::Kind kind, Bytes text);
+  void report(BridgeEvent::Kind kind, Bytes text, BridgeFault fault = BridgeFault::none);
   void report_drops(Instant now);
   GreetingChoice& choice() { return choices_[address_]; }
   const Greeting& greeting() const { return settings_.greetings[choices_[address_].at()]; }

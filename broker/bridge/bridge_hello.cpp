@@ -116,7 +116,7 @@ Bytes BridgeCore::on_connack(Side side, const mqtt::Frame& frame, Instant now) {
     Bytes why = "connection rejected: ";
     why.append(mqtt::name(connack.reason));
     if (!connack.reason_string.empty()) why.append(": ").append(connack.reason_string);
-    leave(why, now);
+    leave(why, now, BridgeFault::rejected);
     return {};
   }
   if (is_version_refused(connack)) return on_version_refused(side, now);

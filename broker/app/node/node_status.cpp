@@ -196,8 +196,7 @@ std::vector<std::string> NodeStatus::own_warnings(const NodeFacts& facts) const 
     add_loss("source " + each.name, each.counters.lost, "Kafka deleted them before they were read");
   }
   for (const BridgeFacts& each : bridges.facts()) {
-    if (each.state.starts_with("connection rejected") ||
-        each.state.find("certificate") != std::string::npos)
+    if (each.fault != BridgeFault::none)
       warnings.push_back("bridge " + each.name + " cannot connect: " + each.state);
     if (each.counters.dropped != 0)
       warnings.push_back("bridge " + each.name + " could not pass on " +

@@ -56,6 +56,7 @@ void BridgeLink::stand_by(bool is_elsewhere) {
   const std::lock_guard lock{facts_mutex_};
   facts_.is_elsewhere = is_elsewhere;
   facts_.state = is_elsewhere ? "running on another node" : "waiting for the cluster";
+  facts_.fault = BridgeFault::none;
 }
 
 void BridgeLink::start() {
@@ -63,6 +64,7 @@ void BridgeLink::start() {
     const std::lock_guard lock{facts_mutex_};
     facts_.is_elsewhere = false;
     facts_.state = "starting";
+    facts_.fault = BridgeFault::none;
   }
   core_.start(host_.now());
   turn();
@@ -348,7 +350,10 @@ void BridgeLink::tell_events() {
         break;
       case BridgeEvent::Kind::idle: log(Severity::info, "bridge_idle", {{"bridge", name}}); break;
     }
+    if (event.kind == BridgeEvent::Kind::refused || event.kind == BridgeEvent::Kind::dropped)
+      continue;
     const std::lock_guard lock{facts_mutex_};
+    facts_.fault = event.fault;
     if (event.kind == BridgeEvent::Kind::up) facts_.state = "connected";
     if (event.kind == BridgeEvent::Kind::idle) facts_.state = "idle";
     if (event.kind == BridgeEvent::Kind::down) facts_.state = event.text;

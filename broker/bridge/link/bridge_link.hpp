@@ -41,8 +41,9 @@ struct BridgeFacts {
   std::string address;  // In use, or tried last.
   std::string local_client_id;
   bool connected = false;
-  bool is_elsewhere = false;  // Another node of the cluster runs it.
-  std::string state;          // "connected", or why it is not.
+  bool is_elsewhere = false;              // Another node of the cluster runs it.
+  std::string state;                      // "connected", or why it is not.
+  BridgeFault fault = BridgeFault::none;  // Changes with `state`.
   RelayCounters counters;
 };
 
