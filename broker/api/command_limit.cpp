@@ -42,7 +42,7 @@ std::optional<HttpResponse> check_new_command(const HttpRequest& request, const 
                                " could supersede others; create a token with it in `groups`");
   }
   // A campaign skips a device that already has a command with its id.
-  if (command->id.starts_with(Campaign{}.command_id()))
+  if (is_campaign_command(command->id))
     return refuse_by_limit(request, "ids that begin with 'campaign-' belong to campaigns");
   if (drops_names && command->payload.starts_with('{')) {
     return refuse_by_limit(request,

@@ -92,7 +92,7 @@ bool filter_elements(Json& list, const TimeGrant& grant, bool (*filter)(Json&, c
 bool filter_command(Json& command, const TimeGrant& grant) {
   if (grant.is_over) {
     command.erase("queued_reason");
-    // The outcome of a withdrawn command has no step; see late_result.hpp.
+    // The outcome of a withdrawn command has no step; see command_ending.hpp.
     const bool is_late =
         (command.at("state") == "cancelled" || command.at("state") == "superseded") &&
         command["result"].contains("reported_at");

@@ -9,6 +9,7 @@
 
 #include "broker/api/commands/command_calls.hpp"
 #include "broker/session/command/campaign_row.hpp"
+#include "broker/session/command/ledger.hpp"
 
 namespace naru::broker {
 
@@ -30,7 +31,7 @@ struct Campaign : CampaignRow {
   // Set by peek_campaigns() if the sender is a limited token that is revoked or has expired.
   bool has_sender_ended = false;
 
-  Bytes command_id() const { return "campaign-" + id; }
+  Bytes command_id() const { return Bytes{campaign_command_prefix} + id; }
   bool is_stopped() const { return stage == Stage::cancelled || stage == Stage::aborted; }
   bool can_be_cancelled() const { return stage == Stage::running || stage == Stage::held; }
   // Takes new counts from the ledger. Results that the ledger has erased meanwhile stay counted.

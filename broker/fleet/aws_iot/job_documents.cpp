@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <array>
 
+#include "broker/session/command/command_ending.hpp"
+
 namespace naru::broker {
 namespace {
 
@@ -36,11 +38,8 @@ bool is_map_of_strings(const JsonSpan& value) {
 
 void add_job_state(JsonObjectWriter& out, const CommandRow& row) {
   out.text("status", job_status(state_of(row)));
-  if (is_guard_rejection(row)) {
-    out.raw("statusDetails", hidden_guard_result);
-  } else if (is_map_of_strings(whole_json(row.result))) {
-    out.raw("statusDetails", row.result);
-  }
+  const BytesView result = result_for_clients(row);
+  if (is_map_of_strings(whole_json(result))) out.raw("statusDetails", result);
 }
 
 void add_job_summary(JsonObjectWriter& out, const CommandRow& row) {

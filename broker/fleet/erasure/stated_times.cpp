@@ -5,6 +5,7 @@
 
 #include "broker/fleet/device/usual_time.hpp"
 #include "broker/rules/unix_time.hpp"
+#include "broker/session/command/command_ending.hpp"
 
 namespace naru::broker {
 namespace {
@@ -67,7 +68,7 @@ ErasureMatch match_event_times(const storage::ErasureScope& scope, BytesView pay
   const WallMillis first = stated_date(is_trip ? started_at : at);
   const WallMillis last = stated_date(is_trip ? ended_at : at);
   if (last != 0 && first <= scope.to && last >= scope.from) return ErasureMatch::covered;
-  const bool quotes_values = values.raw.size() > 2 || reason.raw.starts_with("\"guard: ");
+  const bool quotes_values = values.raw.size() > 2 || is_guard_reason(reason.raw);
   return quotes_values ? ErasureMatch::doubtful : ErasureMatch::none;
 }
 

@@ -2,7 +2,7 @@
 #include "broker/session/command/command_event.hpp"
 
 #include "broker/mqtt/properties.hpp"
-#include "broker/session/command/ledger.hpp"
+#include "broker/session/command/command_ending.hpp"
 #include "broker/text/json/json_object_writer.hpp"
 #include "storage/base/byte_writer.hpp"
 
@@ -36,7 +36,7 @@ Bytes sender_event(const CommandRow& row, const CommandSender& sender) {
   event.text("state", name(state_of(row)));
   event.number("at", row.steps.back().at);
   event.number("version", row.steps.size());
-  event.raw("result", is_guard_rejection(row) ? hidden_guard_result : BytesView{row.result});
+  event.raw("result", result_for_clients(row));
   return event.finish();
 }
 

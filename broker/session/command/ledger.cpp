@@ -41,7 +41,7 @@ StoreMillis due_at(const CommandRow& row) {
 StoreMillis erase_at(const CommandRow& row, StoreMillis retention) {
   auto after_expiry = static_cast<std::int64_t>(row.steps.back().at - row.expires_wall);
   // A campaign waits for its offline devices until the expiry, and needs all results then.
-  if (row.id.starts_with("campaign-")) after_expiry = std::max<std::int64_t>(after_expiry, 0);
+  if (is_campaign_command(row.id)) after_expiry = std::max<std::int64_t>(after_expiry, 0);
   const std::int64_t kept_after_expiry =
       std::min(after_expiry, std::int64_t{report_time}) + static_cast<std::int64_t>(retention);
   return row.expires_at + static_cast<StoreMillis>(std::max<std::int64_t>(kept_after_expiry, 0));

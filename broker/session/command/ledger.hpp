@@ -33,12 +33,9 @@ inline CommandState state_of(const CommandRow& row) { return row.steps.back().st
 bool may_follow(CommandState from, CommandState to);
 // What a device may say of its own command.
 bool device_may_report(CommandState state);
-// Returns true if a guard has rejected the command. The result then quotes the device's state and
-// tags, so an MQTT client gets `hidden_guard_result` in its place.
-inline bool is_guard_rejection(const CommandRow& row) {
-  return state_of(row) == CommandState::rejected && row.result.starts_with(R"({"reason":"guard: )");
-}
-inline constexpr BytesView hidden_guard_result = R"({"reason":"guard: the condition is not met"})";
+// The id of a campaign's commands is this prefix and the campaign's id.
+inline constexpr BytesView campaign_command_prefix = "campaign-";
+inline bool is_campaign_command(BytesView id) { return id.starts_with(campaign_command_prefix); }
 // When it expires if nothing more is heard of it. Its device has said that it is at work: that may
 // take report_time longer.
 inline constexpr StoreMillis report_time = 24 * 3600 * 1000;

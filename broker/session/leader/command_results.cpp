@@ -1,15 +1,10 @@
 // broker/session/leader/command_results.cpp
 #include "broker/session/leader/command_results.hpp"
 
-#include "broker/session/command/late_result.hpp"
+#include "broker/session/command/command_ending.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
-namespace {
-
-constexpr BytesView erased_rejection = R"({"reason":"guard: the values were erased"})";
-
-}  // namespace
 
 void CommandResults::note_rejection(LaneState& lane, const CommandRow& command,
                                     const CommandGuard& guard, UnitDraft& unit) {
@@ -30,8 +25,9 @@ void CommandResults::forget(LaneState& lane, const CommandRow& command, UnitDraf
 std::optional<MeasurementTimes> CommandResults::times_of(const LaneState& lane,
                                                          const CommandRow& command) const {
   MeasurementTimes times;
-  if (command.result.empty() || command.result == erased_rejection) return times;
-  if (is_guard_rejection(command)) {
+  const CommandEnding ending = ending_of(command);
+  if (command.result.empty() || ending.kind == CommandEnding::Kind::erased_guard) return times;
+  if (ending.kind == CommandEnding::Kind::guard) {
     const Bytes* const stored =
         rows_.latest(lane, {DeviceRowKind::measurement_times, name_in(command.device, command.id)});
     MeasurementRow row;
@@ -39,7 +35,7 @@ std::optional<MeasurementTimes> CommandResults::times_of(const LaneState& lane,
       return std::nullopt;
     times = std::move(row.entries.front());
   }
-  if (const auto reported_at = late_result_time(command)) times.add(*reported_at);
+  if (ending.reported_at) times.add(*ending.reported_at);
   // A step without a result keeps the one before it.
   for (const storage::CommandStep& step : command.steps) {
     if (device_may_report(step.state)) times.add(step.at);
@@ -53,10 +49,6 @@ Bytes CommandResults::event_properties(const LaneState& lane, const CommandRow& 
   // A range that erases the command also covers a result that has come after the range.
   if (!times.empty()) times.add(command.created_at);
   return times.as_property();
-}
-
-Bytes CommandResults::erased_result(const CommandRow& command) {
-  return Bytes{is_guard_rejection(command) ? erased_rejection : BytesView{}};
 }
 
 }  // namespace naru::broker

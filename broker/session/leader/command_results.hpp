@@ -25,8 +25,6 @@ class CommandResults {
   std::optional<MeasurementTimes> times_of(const LaneState& lane, const CommandRow& command) const;
   // Returns the properties for the command's event.
   Bytes event_properties(const LaneState& lane, const CommandRow& command) const;
-  // Returns what an erasure leaves of the result. A guard's rejection remains one.
-  static Bytes erased_result(const CommandRow& command);
 
  private:
   LaneContext& context_;

@@ -6,9 +6,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/session/command/command_ending.hpp"
 #include "broker/session/command/command_event.hpp"
 #include "broker/session/command/command_grant.hpp"
-#include "broker/session/command/late_result.hpp"
 #include "broker/session/context/command_route.hpp"
 #include "broker/session/leader/command_quota.hpp"
 #include "broker/session/leader/device_event.hpp"
@@ -46,7 +46,7 @@ bool was_stopped_by_guard(const CommandRow& row) {
   return state_of(row) == CommandState::rejected &&
          (row.steps[row.steps.size() - 2].state <= CommandState::sent ||
           (row.steps[row.steps.size() - 2].state == CommandState::delivered &&
-           is_guard_rejection(row)));
+           ending_of(row).is_by_guard()));
 }
 
 // `command` is a NewCommand or a CommandRow.
@@ -312,7 +312,7 @@ CommandVerdict LaneCommands::pass_gate(LaneState& lane, const CommandRow& row,
     guards_.hold(row);
   } else if (end != nullptr && end->state == CommandState::rejected) {
     const std::optional<CommandGuard> guard = LaneGuards::find(lane, row);
-    stop(lane, row, end->state, "guard: " + end->guard_failure, guard ? &*guard : nullptr);
+    stop(lane, row, end->state, guard_reason(end->guard_failure), guard ? &*guard : nullptr);
   }
   return decided;
 }
@@ -642,7 +642,7 @@ void LaneCommands::erase(LaneState& lane, const CommandRow& row, UnitDraft& unit
 void LaneCommands::erase_result(LaneState& lane, const CommandRow& row, UnitDraft& unit) {
   NARU_CHECK(!latest_[lane.lane()].contains(name_in(row.device, row.id)));
   results_.forget(lane, row, unit);
-  replace_result(lane, row, CommandResults::erased_result(row), unit);
+  replace_result(lane, row, Bytes{erased_result(row)}, unit);
 }
 
 void LaneCommands::note_late_result(LaneState& lane, const CommandRow& row, CommandState state,
@@ -650,17 +650,10 @@ void LaneCommands::note_late_result(LaneState& lane, const CommandRow& row, Comm
   if (!was_withdrawn(row) || !has_ended(state) ||
       row.steps[row.steps.size() - 2].state == CommandState::queued)
     return;
-  const bool has_result = !result.empty() && check_room(lane, row.device, row.id, result).empty();
-  const auto outcome_at = [&](WallMillis time) {
-    JsonObjectWriter outcome;
-    outcome.number("reported_at", time);
-    outcome.text("reason", "the device already had the command");
-    outcome.text("state", name(state));
-    if (has_result) outcome.raw("result", result);
-    return outcome.finish();
-  };
-  const bool is_repeat = outcome_at(late_result_time(row).value_or(0)) == row.result;
-  if (!is_repeat) replace_result(lane, row, outcome_at(context_.wall), unit);
+  if (!result.empty() && !check_room(lane, row.device, row.id, result).empty()) result = {};
+  const bool is_repeat =
+      late_result(ending_of(row).reported_at.value_or(0), state, result) == row.result;
+  if (!is_repeat) replace_result(lane, row, late_result(context_.wall, state, result), unit);
 }
 
 void LaneCommands::replace_result(LaneState& lane, CommandRow row, Bytes result, UnitDraft& unit) {
