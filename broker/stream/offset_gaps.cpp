@@ -36,9 +36,8 @@ std::uint64_t offset_after_loss(WallMillis now, std::uint64_t last) {
   return by_clock > last ? by_clock : last + skip_without_clock;
 }
 
-WallMillis time_of_loss(std::uint64_t floor, WallMillis latest) {
-  const WallMillis at = offset_epoch + floor / offsets_per_milli;
-  return floor != 0 && at <= latest ? at : 0;
+WallMillis time_of_offset(std::uint64_t offset) {
+  return offset_epoch + offset / offsets_per_milli;
 }
 
 std::optional<OffsetGaps> OffsetGaps::parse(BytesView text) {

@@ -27,9 +27,8 @@ inline constexpr BytesView gaps_consumer{"\0\0gaps", 6};
 // Returns an offset above all that a lost part of the log has used. `last` is the highest offset
 // that the lane still knows.
 std::uint64_t offset_after_loss(WallMillis now, std::uint64_t last);
-// The inverse: returns when a lane with this offset floor last continued after a loss. Returns 0 if
-// it never did, or if that time is after `latest` and so comes from a wrong clock.
-WallMillis time_of_loss(std::uint64_t floor, WallMillis latest);
+// The inverse, for LaneState::loss().
+WallMillis time_of_offset(std::uint64_t offset);
 
 class OffsetGaps {
  public:

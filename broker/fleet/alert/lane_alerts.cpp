@@ -11,7 +11,6 @@
 #include "broker/session/leader/lane_outboxes.hpp"
 #include "broker/session/leader/lane_streams.hpp"
 #include "broker/session/topics/device_topics.hpp"
-#include "broker/stream/offset_gaps.hpp"
 
 namespace naru::broker {
 namespace {
@@ -91,10 +90,8 @@ WatchDraft LaneAlerts::load(LaneState& lane, BytesView device) const {
     draft.watch.batch_due = known->second.batch_due;
     if (known->second.is_stored) return draft;
   }
-  if (stores_details()) {
-    end_trips_before(time_of_loss(lane.offset_floor(), context_.wall + clock_tolerance),
-                     draft.watch, device);
-  }
+  if (const auto lost_at = lane.loss(context_.wall); lost_at && stores_details())
+    end_trips_before(*lost_at, draft.watch, device);
   return draft;
 }
 

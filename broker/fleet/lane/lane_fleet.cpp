@@ -3,7 +3,7 @@
 
 #include <utility>
 #include "broker/fleet/device/state_condition.hpp"
-#include "broker/session/hop/state_request.hpp"
+#include "broker/session/hop/report_gap.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "broker/session/topics/device_topics.hpp"
 
@@ -11,10 +11,9 @@ namespace naru::broker {
 
 namespace {
 
-enum class DeviceRequest : std::uint8_t { get, update, delta, gap, replay, of_protocol };
+enum class DeviceRequest : std::uint8_t { get, update, delta, replay, of_protocol };
 
 DeviceRequest request_in(const hop::StreamAppend& append) {
-  if (append.message.message->view().topic.starts_with("$gateway/")) return DeviceRequest::gap;
   if (append.message.message->view().topic == InstructionReplays::request_topic)
     return DeviceRequest::replay;
   const auto topic = parse_state_topic(append.message.message->view().topic);
@@ -24,12 +23,11 @@ DeviceRequest request_in(const hop::StreamAppend& append) {
 }
 
 // See session/front/report_gaps.hpp.
-void apply_gap(LaneContext& context, LaneDeviceStates& states, const hop::StreamAppend& gap) {
-  LaneDeviceStates::Draft draft = states.open(gap.key);
+void apply_gap(LaneContext& context, LaneDeviceStates& states, const ReportGap& gap) {
+  LaneDeviceStates::Draft draft = states.open(gap.device);
   if (draft.state.version == 0) return;
-  const WallMillis at = gap.message.message->view().stamp.received_at;
-  draft.state.reported.note_unmerged(at, true);
-  states.runs().note_missed(draft.device, at);
+  draft.state.reported.note_unmerged(gap.until, true);
+  states.runs().note_missed(draft.device, gap.until);
   UnitDraft unit{context.units};
   states.write_fitness(draft, unit);
   unit.submit(false);
@@ -75,11 +73,11 @@ void LaneFleet::on(hop::StreamAppend& append) {
   }
   if (refuse_if_behind_failed(append)) return;
   flush();
+  if (const auto gap = ReportGap::decode(append)) return apply_gap(context_, states_, *gap);
   switch (request_in(append)) {
     case DeviceRequest::get: return states_.on_get(append);
     case DeviceRequest::update: return states_.on_update(append);
     case DeviceRequest::delta: return context_.notify(&DeviceEvents::on_resumed, append.key);
-    case DeviceRequest::gap: return apply_gap(context_, states_, append);
     case DeviceRequest::replay: return replays_.on(append);
     case DeviceRequest::of_protocol: break;
   }

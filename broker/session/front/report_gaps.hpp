@@ -7,9 +7,8 @@
 // No IO. Used on one shard. Both functions ignore a client that is not a bridge of Naru.
 #pragma once
 
-#include "broker/mqtt/gateway_protocol.hpp"
 #include "broker/session/front/front_context.hpp"
-#include "broker/session/hop/state_request.hpp"
+#include "broker/session/hop/report_gap.hpp"
 
 namespace naru::broker {
 
@@ -17,13 +16,8 @@ namespace naru::broker {
 inline void send_last_gap(FrontContext& context, Connection& c, BytesView device) {
   if (!c.is_gateway_bridge()) return;
   c.gateway->last_gap = std::min(c.gateway->last_gap, context.wall);  // The clock can go back.
-  const Bytes topic = mqtt::gateway_topic(device, "gap");
-  storage::MessageView view;
-  view.stamp.received_at = c.gateway->last_gap;
-  view.sender = device;
-  view.topic = topic;
-  context.to_leader(cluster::lane_of(device))
-      .emplace_back(append_to_state(device, storage::Message::make(view), Repeat::none));
+  const ReportGap gap{device, c.gateway->last_gap};
+  context.to_leader(cluster::lane_of(device)).emplace_back(gap.encode());
 }
 
 inline void note_gap(FrontContext& context, Connection& c) {

@@ -240,8 +240,7 @@ void LaneHandover::adopt(LoadedLane loaded, LiveSink& live) {
   // The gaps are the term's first records. If they are not committed, the next leader adds them.
   if (loaded.is_rolled_back) {
     skip_lost_offsets(context_.led(id), std::max(context_.wall, loaded.lost_at));
-  } else if (loaded.lost_at != 0 &&
-             context_.led(id).offset_floor() < offset_after_loss(loaded.lost_at, 0)) {
+  } else if (loaded.lost_at != 0 && !context_.led(id).has_skipped_loss(loaded.lost_at)) {
     skip_lost_offsets(context_.led(id), loaded.lost_at);
   }
   begin(context_.led(id), live, !is_replicated);

@@ -4,6 +4,7 @@
 #include <map>
 #include <tuple>
 
+#include "broker/rules/evidence.hpp"
 #include "broker/rules/stream_note.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/check.hpp"
@@ -243,6 +244,15 @@ std::uint64_t LaneState::markable(BytesView stream) const {
     if (step.stream == stream) most = std::min(most, step.offset - 1);
   }
   return found->second.gaps().previous(most);
+}
+
+std::optional<WallMillis> LaneState::loss(WallMillis now) const {
+  const WallMillis at = time_of_offset(offset_floor_);
+  return offset_floor_ != 0 && at <= now + clock_tolerance ? std::optional{at} : std::nullopt;
+}
+
+bool LaneState::has_skipped_loss(WallMillis lost_at) const {
+  return offset_floor_ >= offset_after_loss(lost_at, 0);
 }
 
 std::vector<ConsumerPut> LaneState::skip_lost_offsets(WallMillis now) {

@@ -108,6 +108,11 @@ class LaneState {
   std::uint64_t markable(BytesView stream) const;  // The last offset a mark may stand for.
   // New stream records get offsets and sequences above this; 0 if the log has never gone back.
   std::uint64_t offset_floor() const { return offset_floor_; }
+  // Returns when the lane last continued after its log had gone back. Returns nothing if it never
+  // did, or if that time is ahead of `now` and so comes from a wrong clock.
+  std::optional<WallMillis> loss(WallMillis now) const;
+  // Returns true if the lane has skipped the offsets that a loss at this time may have used.
+  bool has_skipped_loss(WallMillis lost_at) const;
   // For a lane whose log may have gone back: raises the floor and skips every stream to it. Returns
   // the records that store the gaps.
   std::vector<storage::ConsumerPut> skip_lost_offsets(WallMillis now);
