@@ -7,7 +7,7 @@ namespace naru::broker {
 
 void GuardRun::observe(BytesView device, const StateSection& reported, WallMillis now,
                        const ConditionContext& context) {
-  const bool holds = condition_.check_values(reported, now, 0, 0, context).empty() &&
+  const bool holds = condition_.check_values(reported, now, 0, 0, context).failure.empty() &&
                      condition_.check(device, reported, context, true).empty();
   std::vector<WallMillis> times;
   for (const JsonPath& path : condition_.fields().paths())

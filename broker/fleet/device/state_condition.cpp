@@ -111,38 +111,42 @@ Bytes StateCondition::check(BytesView device, const StateSection& reported,
          context_text(fields_, fix, context.tags_row);
 }
 
-Bytes StateCondition::check_values(const StateSection& reported, WallMillis now,
-                                   std::uint64_t max_age_s, WallMillis connected_at,
-                                   const ConditionContext& context) const {
+GuardReading StateCondition::check_values(const StateSection& reported, WallMillis now,
+                                          std::uint64_t max_age_s, WallMillis connected_at,
+                                          const ConditionContext& context) const {
   const Freshness freshness{now, connected_at, max_age_s};
+  std::optional<WallMillis> oldest_at;
   for (const JsonPath& path : fields_.paths()) {
     Texts texts;
     const std::optional<WallMillis> at = reported.time_of(path);
     if (!at || read_state_field(reported.leaves(), path, texts).kind == JsonSpan::Kind::missing)
-      return path_text(path) + " is not reported";
+      return {path_text(path) + " is not reported"};
     const Bytes fault = freshness.check(*at, reported.is_unfit(path));
-    if (!fault.empty()) return path_text(path) + fault;
+    if (!fault.empty()) return {path_text(path) + fault};
+    oldest_at = std::min(*at, oldest_at.value_or(*at));
   }
-  if (!fields_.reads_position()) return {};
+  if (!fields_.reads_position()) return {{}, oldest_at};
   const auto fix = context.current_fix(reported.leaves());
-  if (!fix) return "the position is not known: the device has no fix";
+  if (!fix) return {"the position is not known: the device has no fix"};
   for (const StateLeaf* const leaf : {fix->latitude, fix->longitude}) {
     const Bytes fault = freshness.check(leaf->at, !leaf->is_fit);
-    if (!fault.empty()) return "the position" + fault;
+    if (!fault.empty()) return {"the position" + fault};
+    oldest_at = std::min(leaf->at, oldest_at.value_or(leaf->at));
   }
-  return {};
+  return {{}, oldest_at};
 }
 
-Bytes check_guard(const CommandGuard& guard, BytesView device, const StateSection& reported,
-                  WallMillis now, WallMillis connected_at, const ConditionContext& context) {
+GuardReading check_guard(const CommandGuard& guard, BytesView device, const StateSection& reported,
+                         WallMillis now, WallMillis connected_at, const ConditionContext& context) {
   const auto condition = StateCondition::parse(guard.condition);
-  if (!condition) return condition.error().text;
+  if (!condition) return {condition.error().text};
   if (Bytes unknown = check_zone_references(condition->fields(), context.zones); !unknown.empty())
-    return unknown;
+    return {std::move(unknown)};
   // Without this, `speed != 5` would hold for a device that has never reported its speed.
-  const Bytes reason =
+  GuardReading reading =
       condition->check_values(reported, now, guard.max_age_s, connected_at, context);
-  return reason.empty() ? condition->check(device, reported, context, true) : reason;
+  if (reading.failure.empty()) reading.failure = condition->check(device, reported, context, true);
+  return reading;
 }
 
 void add_condition_times(BytesView condition, const StateLeaves& reported,

@@ -13,6 +13,13 @@
 
 namespace naru::broker {
 
+// What a guard has found in a state.
+struct GuardReading {
+  Bytes failure;  // Empty if the guard holds.
+  // Without a failure, the time of the oldest value that was read. Empty if no value was read.
+  std::optional<WallMillis> oldest_at{};
+};
+
 class StateCondition {
  public:
   static Result<StateCondition> parse(BytesView text);
@@ -20,10 +27,10 @@ class StateCondition {
   // Returns why the condition does not hold, or an empty string if it does. See Scope::is_strict.
   Bytes check(BytesView device, const StateSection& reported, const ConditionContext& context = {},
               bool is_strict = false) const;
-  // Returns why a value that it reads is missing, unfit, older than `max_age_s` or from before
-  // `connected_at`, or an empty string. A `max_age_s` of 0 accepts any age.
-  Bytes check_values(const StateSection& reported, WallMillis now, std::uint64_t max_age_s,
-                     WallMillis connected_at, const ConditionContext& context = {}) const;
+  // Fails if a value that it reads is missing, unfit, older than `max_age_s` or from before
+  // `connected_at`. A `max_age_s` of 0 accepts any age.
+  GuardReading check_values(const StateSection& reported, WallMillis now, std::uint64_t max_age_s,
+                            WallMillis connected_at, const ConditionContext& context = {}) const;
   const FieldList& fields() const { return fields_; }
 
  private:
@@ -31,10 +38,10 @@ class StateCondition {
   FieldList fields_;
 };
 
-// Returns why the command must not be delivered now, or an empty string.
-Bytes check_guard(const CommandGuard& guard, BytesView device, const StateSection& reported,
-                  WallMillis now, WallMillis connected_at = 0,
-                  const ConditionContext& context = {});
+// Fails if the command must not be delivered now.
+GuardReading check_guard(const CommandGuard& guard, BytesView device, const StateSection& reported,
+                         WallMillis now, WallMillis connected_at = 0,
+                         const ConditionContext& context = {});
 
 // Adds the times of the reported values that the condition reads.
 void add_condition_times(BytesView condition, const StateLeaves& reported, MeasurementTimes& times);

@@ -5,43 +5,58 @@
 #include <set>
 #include "broker/fleet/alert/state_reading.hpp"
 #include "broker/rules/evidence.hpp"
-#include "broker/stream/offset_gaps.hpp"
 
 namespace naru::broker {
 
+TrustedSince GuardCheck::trusted_since(LaneState& lane, BytesView device,
+                                       const CommandGuard& guard) const {
+  TrustedSince trust;
+  if (const auto connection = guard.waits ? presence_.describe(lane, device) : std::nullopt)
+    trust.add(Distrust::connection, connection->connected_at);
+  if (const auto lost_at = lane.loss(context_.wall)) trust.add(Distrust::loss, *lost_at);
+  trust.add(Distrust::clock, cut_off_of_clock(device, guard.max_age_s));
+  return trust;
+}
+
+// The doubt ends by itself once every doubted time is older than max_age_s.
+WallMillis GuardCheck::cut_off_of_clock(BytesView device, std::uint64_t max_age_s) const {
+  if (max_age_s == 0 || doubted_.until == 0 || context_.wall > doubted_.until + max_age_s * 1000)
+    return 0;
+  const auto found = doubted_.reported.find(device);
+  if (found == doubted_.reported.end()) return TrustedSince::never;
+  WallMillis since = doubted_.since;
+  for (const WallMillis stale : found->second) {
+    if (stale <= context_.wall + clock_tolerance) since = std::max(since, stale + 1);
+  }
+  return since;
+}
+
+// The order of the refusals is: a value or the condition, a loss, for_s, the clock. check_guard()
+// names the value that precedes the connection, in its order among the other faults of values.
 Bytes GuardCheck::check(LaneState& lane, BytesView device, const CommandGuard& guard) const {
   const LaneDeviceStates::Draft* const unwritten = telemetry_.unwritten(device);
   const LaneDeviceStates::Draft draft = unwritten != nullptr ? *unwritten : states_.open(device);
   if (draft.is_unreadable) return unreadable_state;
-  const auto connection = guard.waits ? presence_.describe(lane, device) : std::nullopt;
-  const WallMillis connected_at = connection ? connection->connected_at : 0;
+  const TrustedSince trust = trusted_since(lane, device, guard);
+  const WallMillis connected_at = trust.cut_off(Distrust::connection);
   ConditionContext known = context_of_state(context_, rows_, lane, device, draft.state);
   known.now = context_.wall;
-  Bytes failure =
+  GuardReading reading =
       check_guard(guard, device, draft.state.reported, context_.wall, connected_at, known);
-  const WallMillis lost_at = time_of_loss(lane.offset_floor(), context_.wall + clock_tolerance);
-  if (failure.empty() && lost_at > connected_at &&
-      !check_guard(guard, device, draft.state.reported, context_.wall, lost_at, known).empty())
-    failure = "the values are not known: they were measured before a restore or a loss of data";
-  if (guard.for_s != 0) {
-    const std::uint64_t held_s =
-        states_.runs().held_ms(lane, device, draft.state, guard, connected_at) / 1000;
-    if (failure.empty() && held_s < guard.for_s) {
-      failure = guard.condition + " has held for " + std::to_string(held_s) + " s, and for_s is " +
-                std::to_string(guard.for_s);
-    }
+  // The first call begins the run, so it is made even for a guard that fails.
+  const std::uint64_t held_s =
+      guard.for_s == 0
+          ? 0
+          : states_.runs().held_ms(lane, device, draft.state, guard, connected_at) / 1000;
+  if (!reading.failure.empty()) return std::move(reading.failure);
+  const Distrust cause = trust.cause_against(reading.oldest_at);
+  if (cause == Distrust::loss)
+    return "the values are not known: they were measured before a restore or a loss of data";
+  if (held_s < guard.for_s) {
+    return guard.condition + " has held for " + std::to_string(held_s) + " s, and for_s is " +
+           std::to_string(guard.for_s);
   }
-  if (!failure.empty() || guard.max_age_s == 0 || doubted_.until == 0 ||
-      context_.wall > doubted_.until + guard.max_age_s * 1000)
-    return failure;
-  if (const auto found = doubted_.reported.find(device); found != doubted_.reported.end()) {
-    WallMillis since = doubted_.since;
-    for (const WallMillis stale : found->second) {
-      if (stale <= context_.wall + clock_tolerance) since = std::max(since, stale + 1);
-    }
-    if (check_guard(guard, device, draft.state.reported, context_.wall, since, known).empty())
-      return {};
-  }
+  if (cause == Distrust::none) return {};
   return "the age of the values is not known: they were reported before this node's "
          "clock went back, or before a boot without a synchronized clock";
 }

@@ -1,7 +1,7 @@
 // broker/fleet/lane/guard_check.hpp
 //
-// GuardCheck decides whether a command's guard holds, from the device's state and presence. After
-// the clock has gone back, it distrusts the ages of the values that were reported before.
+// GuardCheck decides whether a command's guard holds, from the device's state and presence. It
+// evaluates the guard once, and compares the oldest value that was read with trusted_since().
 //
 // No IO. Used on one shard. Owned by LaneFleet. Bounded by an entry for each of a million devices.
 #pragma once
@@ -10,6 +10,7 @@
 #include "broker/fleet/lane/lane_device_states.hpp"
 #include "broker/fleet/lane/lane_presence.hpp"
 #include "broker/fleet/lane/lane_telemetry.hpp"
+#include "broker/fleet/lane/trusted_since.hpp"
 
 namespace naru::broker {
 
@@ -25,6 +26,8 @@ class GuardCheck {
 
   // Returns why the guard does not hold now, or an empty string.
   Bytes check(LaneState& lane, BytesView device, const CommandGuard& guard) const;
+  // Returns since when this guard can rely on the device's values, and why.
+  TrustedSince trusted_since(LaneState& lane, BytesView device, const CommandGuard& guard) const;
   // The wall clock may have gone back, so stored times up to `until` say nothing about an age.
   void doubt_times(WallMillis until);
   // The clock is right. That ends the doubt if it has passed the doubted times.
@@ -38,6 +41,8 @@ class GuardCheck {
     // By device whose state has changed since then: the doubted times of its other values.
     TextMap<std::vector<WallMillis>> reported{};
   };
+
+  WallMillis cut_off_of_clock(BytesView device, std::uint64_t max_age_s) const;
 
   const LaneContext& context_;
   const DeviceRows& rows_;

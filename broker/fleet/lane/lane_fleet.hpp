@@ -33,6 +33,7 @@ class LaneFleet final : public DeviceEvents, public CommandDelivery {
   DeviceIndex& index() { return index_; }
   LaneDeviceStates& states() { return states_; }
   DeviceReplies& replies() { return replies_; }
+  const GuardCheck& guards() const { return guards_; }
 
   void on_lane_begun(LaneState& lane) override {
     index_.clear(lane.lane());

@@ -123,7 +123,7 @@ TEST_CASE("A guard names the value that fails it", "[device]") {
   report(state, R"({"speed":0,"doors":{"open":[1]}})", 1'000);
   report(state, R"({"gear":"P"})", 9'000);
   const auto check = [&](const char* condition, std::uint64_t max_age_s) {
-    return check_guard({condition, max_age_s}, "car", state.reported, 10'000);
+    return check_guard({condition, max_age_s}, "car", state.reported, 10'000).failure;
   };
   CHECK(check("speed = 0 and gear = 'P' and doors.open[0] = 1", 9).empty());
   CHECK(check("gear = 'P'", 1).empty());
@@ -139,7 +139,7 @@ TEST_CASE("A value of an unexpected type makes no guard hold", "[device]") {
   const auto holds = [](const Bytes& condition, const Bytes& value) {
     DeviceState state;
     report(state, R"({"one":1,"v":[)" + value + "]}", 1);
-    return check_guard({condition, 0}, "car", state.reported, 1).empty();
+    return check_guard({condition, 0}, "car", state.reported, 1).failure.empty();
   };
   for (const char* condition :
        {"v[0] = 0", "v[0] != 90", "90 != v[0]", "not (v[0] = 90)", "v[0] not in (80, 90)",

@@ -27,7 +27,7 @@ struct Car {
     state.merge(update, at, StateSection::Order::wins_ties);
   }
   Bytes guard(const Bytes& condition) const {
-    return check_guard({condition, 10}, "car", state.reported, 100'000, 0, {&zones, &tags});
+    return check_guard({condition, 10}, "car", state.reported, 100'000, 0, {&zones, &tags}).failure;
   }
 
   ZoneSet zones;
