@@ -208,7 +208,6 @@ void Inbound::accept(Connection& c, const mqtt::Publish& p, std::uint32_t delay_
     return discard(c, p, ReasonCode::success);
   }
   const bool awaits_release = p.qos == Qos::exactly_once && !(is_for_other && c.is_persistent());
-  if (is_reply && !awaits_release) note_command_reply(c, p.topic, p.payload);
   handed_commands_.on_publish(p.topic, p.payload);
   MessageView view;
   view.origin = publisher_.next_origin();
@@ -236,9 +235,21 @@ void Inbound::accept(Connection& c, const mqtt::Publish& p, std::uint32_t delay_
   keep_until_release(c, p.packet_id, view, due_at);
 }
 
-void Inbound::note_command_reply(const Connection& c, BytesView topic, BytesView payload) {
-  auto reply = parse_command_reply(context_, c, topic_, topic, payload);
-  if (reply) publisher_.add_command_reply(std::move(*reply));
+Publisher::Outcome Inbound::publish_reply(const Connection& c, const MessageView& view,
+                                          storage::MessageRef kept, const Waiter& waiter) {
+  auto reply = parse_command_reply(context_, c, topic_, view.topic, view.payload);
+  return publisher_.publish(view, topic_, std::move(kept), route_of(c, context_.settings.place()),
+                            Publisher::Attempt::only, waiter, *this, reply ? &*reply : nullptr);
+}
+
+[[gnu::always_inline]] inline Publisher::Outcome Inbound::publish_now(const Connection& c,
+                                                                      const MessageView& view,
+                                                                      storage::MessageRef kept,
+                                                                      const Waiter& waiter) {
+  if (topic_.kind == TopicKind::command_reply)
+    return publish_reply(c, view, std::move(kept), waiter);
+  return publisher_.publish(view, topic_, std::move(kept), route_of(c, context_.settings.place()),
+                            Publisher::Attempt::only, waiter, *this);
 }
 
 void Inbound::publish(Connection& c, mqtt::PacketId id, const MessageView& view,
@@ -250,8 +261,7 @@ void Inbound::publish(Connection& c, mqtt::PacketId id, const MessageView& view,
   if (due_at != 0) {
     publisher_.publish_later({c.lane, 0, 0, 0, due_at, storage::Message::make(view), {}}, waiter);
   } else {
-    outcome = publisher_.publish(view, topic_, nullptr, route_of(c, context_.settings.place()),
-                                 Publisher::Attempt::only, waiter, *this);
+    outcome = publish_now(c, view, nullptr, waiter);
   }
   read_gate_.charge_growth(c, outcome.cost.grown_bytes);
   if (!is_acknowledged) return;
@@ -391,11 +401,8 @@ bool Inbound::on_pubrel(Connection& c, mqtt::PacketId id) {
     publisher_.publish_later({c.lane, 0, 0, 0, due_at, message, {}}, waiter);
     return true;
   }
-  note_command_reply(c, view.topic, view.payload);
   view.user = c.identity;
-  const auto outcome =
-      publisher_.publish(view, topic_, message, route_of(c, context_.settings.place()),
-                         Publisher::Attempt::only, waiter, *this);
+  const auto outcome = publish_now(c, view, message, waiter);
   read_gate_.charge_growth(c, outcome.cost.grown_bytes);
   if (!outcome.waits) on_published(waiter, false);
   return true;

@@ -63,8 +63,12 @@ class Inbound final : public LiveSink {
                           StoreMillis due_at);
   void store_until_release(Connection& c, mqtt::PacketId id, const storage::MessageView& view,
                            StoreMillis due_at);
-  // Has the next publish record the state of a command, if the message is a reply to one.
-  void note_command_reply(const Connection& c, BytesView topic, BytesView payload);
+  // Gives the message to the publisher. `kept` is the message if the caller has it, or null.
+  Publisher::Outcome publish_now(const Connection& c, const storage::MessageView& view,
+                                 storage::MessageRef kept, const Waiter& waiter);
+  // The same for a reply to a command, whose publish also records the command's state.
+  Publisher::Outcome publish_reply(const Connection& c, const storage::MessageView& view,
+                                   storage::MessageRef kept, const Waiter& waiter);
   // Rejects a publish that is too large, or the notice of one that its client has dropped.
   void reject_lost(Connection& c, const mqtt::Publish& p, bool has_bad_delay);
   // Acknowledges a publish that is discarded.

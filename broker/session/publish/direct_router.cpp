@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <set>
 #include <utility>
+#include "broker/session/publish/publish_plan.hpp"
 #include "broker/session/publish/publish_spool.hpp"
 
 namespace naru::broker {
@@ -15,34 +16,33 @@ MemberNumber DirectRouter::spool_for(LaneId lane) const {
 }
 
 // A session's lane may have moved here while hops for it were spooled. New ones must follow those.
-bool DirectRouter::take_lanes(const storage::MessageView& view, SendAttempt attempt,
-                              Matches& matches) {
+bool DirectRouter::take_lanes(PublishPlan& plan) {
   const bool has_spooled = spool_ != nullptr && spool_->size() != 0;
   if (settings_.cluster.member == 0 && !has_spooled) return true;
-  const bool may_spool = spool_ != nullptr && attempt == SendAttempt::only && view.qos != 0;
-  std::erase_if(matches.routes, [&](const Route& route) {
+  const bool may_spool =
+      spool_ != nullptr && plan.attempt == SendAttempt::only && plan.view->qos != 0;
+  std::erase_if(plan.matches.routes, [&](const Route& route) {
     const bool is_remote = route.kind == Route::Kind::lane;
     const bool is_stored_here = route.kind == Route::Kind::session && (route.options & 3) != 0;
     if (!is_remote && !(has_spooled && is_stored_here)) return false;
     if (const MemberNumber node = may_spool ? spool_for(route.place) : MemberNumber{0}) {
-      spooled_[node].push_back(route.place);
-      remote_.has_queues = true;
+      plan.spooled[node].push_back(route.place);
+      plan.has_queues = true;
       return true;
     }
-    if (is_remote) add_remote_lane(view, route.place, attempt);
+    if (is_remote) add_remote_lane(plan, route.place);
     return is_remote;
   });
   return true;
 }
 
-void DirectRouter::add_remote_lane(const storage::MessageView& view, LaneId lane,
-                                   SendAttempt attempt) {
+void DirectRouter::add_remote_lane(PublishPlan& plan, LaneId lane) {
   const Place leader = settings_.leader_of(lane);
   if (leader == nowhere) {
-    if (view.qos != 0) remote_.is_refused = true;
-    if (attempt != SendAttempt::only) owed_lanes_.put(view.origin).insert(lane);
+    if (plan.view->qos != 0) plan.is_refused = true;
+    if (plan.attempt != SendAttempt::only) owed_lanes_.put(plan.view->origin).insert(lane);
   } else if (member_of(leader) != settings_.cluster.member) {
-    remote_.direct[member_of(leader)].push_back(lane);
+    plan.forwards[member_of(leader)].push_back(lane);
   }
 }
 
@@ -53,13 +53,13 @@ void DirectRouter::on_repeat(const storage::MessageView& view, const Matches& ma
   }
 }
 
-void DirectRouter::send_to_queues(const storage::MessageRef& kept, const Route& from,
-                                  SendAttempt /*attempt*/, const ReplyTo& reply,
-                                  OpenPublish& open) {
-  for (auto& [node, lanes] : std::exchange(spooled_, {})) {
+void DirectRouter::send_to_queues(PublishPlan& plan, const storage::MessageRef& kept,
+                                  const ReplyTo& reply, OpenPublish& open) {
+  for (auto& [node, lanes] : plan.spooled) {
     sort_unique(lanes);
-    hop::Forward forward{Carried{kept},    reply.publisher,  from.kind, false,
-                         std::move(lanes), Repeat::in_doubt, reply};
+    hop::Forward forward{Carried{kept}, reply.publisher,  plan.from->kind,
+                         false,         std::move(lanes), Repeat::in_doubt,
+                         reply};
     forward.reply.heard = open_.heard().tell(reply.publisher, settings_.place());
     ++open.parts;
     store(node, spool_->reserve(), std::move(forward));

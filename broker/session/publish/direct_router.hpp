@@ -7,6 +7,7 @@
 // No IO. Used on one shard. Owned by Publisher. Bounded by the spool.
 #pragma once
 
+#include <map>
 #include <set>
 #include "broker/session/publish/lane_router.hpp"
 #include "storage/base/recent_map.hpp"
@@ -17,9 +18,9 @@ class DirectRouter final : public LaneRouter {
  public:
   using LaneRouter::LaneRouter;
 
-  bool take_lanes(const storage::MessageView& view, SendAttempt attempt, Matches& matches) override;
-  void send_to_queues(const storage::MessageRef& kept, const Route& from, SendAttempt attempt,
-                      const ReplyTo& reply, OpenPublish& open) override;
+  bool take_lanes(PublishPlan& plan) override;
+  void send_to_queues(PublishPlan& plan, const storage::MessageRef& kept, const ReplyTo& reply,
+                      OpenPublish& open) override;
   bool send(LaneId lane, LaneHop&& hop, Repeat repeat, bool may_spool, OpenPublish& open) override;
   bool can_send(const SpooledHop& hop) const override;
   void send_spooled(const SpooledHop& hop, std::uint64_t number, OpenPublish& open) override;
@@ -33,14 +34,13 @@ class DirectRouter final : public LaneRouter {
  private:
   // Returns the node in whose spool a hop for this lane must wait, or 0 if it can be sent.
   MemberNumber spool_for(LaneId lane) const;
-  void add_remote_lane(const storage::MessageView& view, LaneId lane, SendAttempt attempt);
+  void add_remote_lane(PublishPlan& plan, LaneId lane);
   // `position` is its place in the spool's order.
   void store(MemberNumber node, std::uint64_t position, SpooledHop hop);
   void keep(SpooledHop hop, OpenPublish& open);
   std::map<Place, SpooledHop> split_by_leader(const SpooledHop& hop) const;
 
   PublishSpool* spool_ = nullptr;
-  std::map<MemberNumber, std::vector<LaneId>> spooled_;  // The current publish's lanes, by node.
   // The unreachable lanes of outboxes' messages, only to count what is lost with those lanes.
   RecentMap<storage::Origin, std::set<LaneId>> owed_lanes_{16'384};
 };

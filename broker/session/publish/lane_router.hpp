@@ -7,7 +7,6 @@
 #pragma once
 
 #include <algorithm>
-#include <map>
 #include <variant>
 #include <vector>
 #include "broker/mqtt/routing/route_table.hpp"
@@ -17,6 +16,7 @@
 namespace naru::broker {
 
 class PublishSpool;
+struct PublishPlan;
 
 enum class SendAttempt : std::uint8_t {
   only,      // There will not be another.
@@ -39,30 +39,22 @@ inline void sort_unique(std::vector<LaneId>& lanes) {
   lanes.erase(std::unique(lanes.begin(), lanes.end()), lanes.end());
 }
 
-// Where the current publish has yet to go.
-struct RemoteTargets {
-  std::map<MemberNumber, std::vector<LaneId>> direct;  // Each node gets one hop::Forward.
-  bool has_queues = false;                             // Set if send_to_queues() is needed.
-  bool is_refused = false;                             // Set if a lane is unavailable.
-};
-
 // Its `reply` names the open publish that it belongs to.
 using LaneHop = std::variant<hop::Enqueue, hop::StreamAppend, hop::CommandReply, hop::PublishLater>;
 
 class LaneRouter {
  public:
   LaneRouter(const ShardSettings& settings, ShardOutput& output, ShardCounters& counters,
-             OpenPublishes& open, RemoteTargets& remote)
-      : settings_(settings), output_(output), counters_(counters), open_(open), remote_(remote) {}
+             OpenPublishes& open)
+      : settings_(settings), output_(output), counters_(counters), open_(open) {}
   virtual ~LaneRouter() = default;
 
-  // Moves the routes of the lanes that need a hop of their own from `matches` to RemoteTargets.
-  // Returns false if the publish must be refused as a whole.
-  virtual bool take_lanes(const storage::MessageView& view, SendAttempt attempt,
-                          Matches& matches) = 0;
-  // Sends the message to the queues of those lanes, apart from RemoteTargets::direct.
-  virtual void send_to_queues(const storage::MessageRef& kept, const Route& from,
-                              SendAttempt attempt, const ReplyTo& reply, OpenPublish& open) = 0;
+  // Takes the routes of the lanes that need a hop of their own out of the plan's matches, and lists
+  // those lanes in the plan. Returns false if the publish must be refused as a whole.
+  virtual bool take_lanes(PublishPlan& plan) = 0;
+  // Sends the message to the queues of those lanes, apart from PublishPlan::forwards.
+  virtual void send_to_queues(PublishPlan& plan, const storage::MessageRef& kept,
+                              const ReplyTo& reply, OpenPublish& open) = 0;
   // Sends a hop that the leader must answer, as a part of `open`. Returns false if the lane is
   // unavailable. `may_spool` lets it wait on this node's disk.
   virtual bool send(LaneId lane, LaneHop&& hop, Repeat repeat, bool may_spool,
@@ -97,7 +89,6 @@ class LaneRouter {
   ShardOutput& output_;
   ShardCounters& counters_;
   OpenPublishes& open_;
-  RemoteTargets& remote_;
 };
 
 }  // namespace naru::broker

@@ -14,6 +14,7 @@
 #include "broker/session/hop/subscription_options.hpp"
 #include "broker/session/publish/direct_router.hpp"
 #include "broker/session/publish/drop_notice.hpp"
+#include "broker/session/publish/publish_plan.hpp"
 #include "broker/session/publish/replicated_router.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/check.hpp"
@@ -68,6 +69,32 @@ bool can_be_resent(const MessageView& view, const Route& from, const Waiter& wai
          (waiter.kind == Waiter::Kind::connection || waiter.kind == Waiter::Kind::request);
 }
 
+// A client with several matching filters gets one message with the best QoS and all ids.
+void merge_owners(PublishPlan& plan) {
+  auto& routes = plan.matches.routes;
+  const auto order = [](const Route& a, const Route& b) {
+    return std::tie(a.kind, a.place, a.owner) < std::tie(b.kind, b.place, b.owner);
+  };
+  std::ranges::stable_sort(routes, order);
+  std::size_t kept = 0;
+  for (const Route& route : routes) {
+    const bool same = kept > 0 && routes[kept - 1].same_owner(route);
+    if (!same) {
+      routes[kept++] = route;
+      plan.merged_ids.emplace_back();
+    } else {
+      Route& best = routes[kept - 1];
+      const std::uint8_t flags = (best.options | route.options) & retain_as_published;
+      // No local counts only when every one of the filters says so.
+      const std::uint8_t local = best.options & route.options & no_local;
+      best.options =
+          static_cast<std::uint8_t>(std::max(best.options & 3, route.options & 3) | flags | local);
+    }
+    if (route.subscription_id != 0) plan.merged_ids[kept - 1].push_back(route.subscription_id);
+  }
+  routes.resize(kept);
+}
+
 }  // namespace
 
 Publisher::Publisher(const ShardSettings& settings, const RouteTable& routes, const RuleSet& rules,
@@ -78,35 +105,35 @@ Publisher::Publisher(const ShardSettings& settings, const RouteTable& routes, co
       counters_(counters),
       watch_(watch),
       rules_(settings, rules, counters),
-      targets_(settings.shards),
-      durable_(settings.shards),
-
       last_origin_{origin_node(settings.node, rng.next()), settings.incarnation, settings.shard,
                    0} {
   if (settings.cluster.is_replicated) {
-    router_ = std::make_unique<ReplicatedRouter>(settings, output, counters, open_, remote_);
+    router_ = std::make_unique<ReplicatedRouter>(settings, output, counters, open_);
   } else {
-    router_ = std::make_unique<DirectRouter>(settings, output, counters, open_, remote_);
+    router_ = std::make_unique<DirectRouter>(settings, output, counters, open_);
   }
 }
+
+Publisher::~Publisher() = default;
 
 std::uint16_t Publisher::shard_of_topic(BytesView topic) const {
   return settings_.shard_of_lane(cluster::lane_of(topic));
 }
 
-void Publisher::match(BytesView topic) {
-  routes_.match(topic, matches_);
-  budget_.spend(matches_.levels + matches_.routes.size());
+void Publisher::match(BytesView topic, Matches& matches) {
+  routes_.match(topic, matches);
+  budget_.spend(matches.levels + matches.routes.size());
 }
 
-bool Publisher::is_wanted(BytesView topic) {
-  match(topic);
-  return !matches_.routes.empty();
+const std::vector<Route>& Publisher::probe(BytesView topic) {
+  match(topic, probed_);
+  return probed_.routes;
 }
+
+bool Publisher::is_wanted(BytesView topic) { return !probe(topic).empty(); }
 
 bool Publisher::has_state_rule(BytesView topic) {
-  match(topic);
-  return std::ranges::any_of(matches_.routes, [this](const Route& route) {
+  return std::ranges::any_of(probe(topic), [this](const Route& route) {
     return route.kind == Route::Kind::rule &&
            rules_.rules()[static_cast<std::size_t>(route.owner)].stream == state_stream;
   });
@@ -117,119 +144,91 @@ bool Publisher::has_password(BytesView user) const {
 }
 
 bool Publisher::has_subscriber(BytesView topic) {
-  match(topic);
-  return std::ranges::any_of(matches_.routes,
+  return std::ranges::any_of(probe(topic),
                              [](const Route& route) { return route.kind != Route::Kind::rule; });
 }
 
 bool Publisher::has_subscriber(BytesView topic, const Route& client) {
-  match(topic);
-  return std::ranges::any_of(matches_.routes, [&](const Route& route) {
+  return std::ranges::any_of(probe(topic), [&](const Route& route) {
     if (route.kind != Route::Kind::node) return route.same_owner(client);
     return client.kind == Route::Kind::connection && route.place == member_of(client.place);
   });
 }
 
 bool Publisher::has_rule(BytesView topic) {
-  match(topic);
-  return std::ranges::count(matches_.routes, Route::Kind::rule, &Route::kind) != 0;
+  return std::ranges::count(probe(topic), Route::Kind::rule, &Route::kind) != 0;
 }
 
 bool Publisher::report_discarded(const MessageView& view, const TopicClass& topic,
                                  const Route& from, const Waiter& waiter) {
-  match(view.topic);
-  merge_owners();
+  const PlanLease lease{spare_plan_, settings_.shards, view, from, Attempt::only};
+  PublishPlan& plan = lease.plan();
+  match(view.topic, plan.matches);
+  merge_owners(plan);
   const bool has_bridges = !drop_notice_clients(settings_).empty();
   std::vector<std::size_t> places;
-  for (const Route& route : matches_.routes) {
+  for (const Route& route : plan.matches.routes) {
     if (route.kind == Route::Kind::rule) places.push_back(static_cast<std::size_t>(route.owner));
     // Only its lane knows whether a session is that of a bridge.
     if (has_bridges && route.kind == Route::Kind::session && !route.same_owner(from))
-      add_target(view, route, drop_notice_qos);
+      add_target(plan, route, drop_notice_qos);
   }
-  discarded_ = rules_.report_discarded(places, topic, view);
+  plan.discarded = rules_.report_discarded(places, topic, view);
   Open open;
   open.waiter = waiter;
-  return hand_on(view, view, make_drop_notice(view), from, Attempt::only, false, std::move(open));
+  return hand_on(plan, make_drop_notice(view), std::move(open));
 }
 
 bool Publisher::has_durable_target(const MessageView& view, const TopicClass& topic) {
   if (view.retain || topic.is_appended()) return true;
-  match(view.topic);
-  return std::ranges::any_of(matches_.routes, [](const Route& route) {
+  return std::ranges::any_of(probe(view.topic), [](const Route& route) {
     return route.kind == Route::Kind::rule || route.is_queued();
   });
 }
 
-// A client with several matching filters gets one message with the best QoS and all ids.
-void Publisher::merge_owners() {
-  auto& routes = matches_.routes;
-  const auto order = [](const Route& a, const Route& b) {
-    return std::tie(a.kind, a.place, a.owner) < std::tie(b.kind, b.place, b.owner);
-  };
-  std::ranges::stable_sort(routes, order);
-  merged_ids_.clear();
-  std::size_t kept = 0;
-  for (const Route& route : routes) {
-    const bool same = kept > 0 && routes[kept - 1].same_owner(route);
-    if (!same) {
-      routes[kept++] = route;
-      merged_ids_.emplace_back();
-    } else {
-      Route& best = routes[kept - 1];
-      const std::uint8_t flags = (best.options | route.options) & retain_as_published;
-      // No local counts only when every one of the filters says so.
-      const std::uint8_t local = best.options & route.options & no_local;
-      best.options =
-          static_cast<std::uint8_t>(std::max(best.options & 3, route.options & 3) | flags | local);
-    }
-    if (route.subscription_id != 0) merged_ids_[kept - 1].push_back(route.subscription_id);
-  }
-  routes.resize(kept);
-}
-
-void Publisher::add_target(const MessageView& view, const Route& route, std::uint8_t options) {
+void Publisher::add_target(PublishPlan& plan, const Route& route, std::uint8_t options) {
   const std::uint16_t shard = route.kind == Route::Kind::connection
                                   ? shard_in(route.place)
                                   : settings_.shard_of_lane(route.place);
   Delivery delivery{route.kind, route.place, route.owner, options, {}};
-  const auto place = static_cast<std::size_t>(&route - matches_.routes.data());
-  if (place < merged_ids_.size()) {
-    delivery.subscription_ids = merged_ids_[place];
+  const auto place = static_cast<std::size_t>(&route - plan.matches.routes.data());
+  if (place < plan.merged_ids.size()) {
+    delivery.subscription_ids = plan.merged_ids[place];
   } else if (route.subscription_id != 0) {
     delivery.subscription_ids = {route.subscription_id};
   }
-  targets_[shard].push_back(std::move(delivery));
+  plan.shards[shard].deliveries.push_back(std::move(delivery));
+  plan.has_deliveries = true;
   // A sender of QoS 0 waits for nothing.
-  if (route.kind == Route::Kind::session && (options & 3) != 0 && view.qos != 0) {
-    durable_[shard] = true;
+  if (route.kind == Route::Kind::session && (options & 3) != 0 && plan.view->qos != 0) {
+    plan.shards[shard].is_durable = true;
   }
 }
 
-void Publisher::sort_out(const MessageView& view, MessageRef& kept, const Route& from,
-                         Attempt attempt, LiveSink& live) {
-  merged_ids_.clear();
-  if (matches_.filters > 1) merge_owners();
+void Publisher::sort_out(PublishPlan& plan, MessageRef& kept, LiveSink& live) {
+  const MessageView& view = *plan.view;
+  const Attempt attempt = plan.attempt;
+  if (plan.matches.filters > 1) merge_owners(plan);
   std::vector<std::uint32_t> ids;
   std::optional<bool> is_repeat;
-  for (const Route& route : matches_.routes) {
+  for (const Route& route : plan.matches.routes) {
     if (route.kind == Route::Kind::rule) {
-      rule_hits_.push_back(static_cast<std::size_t>(route.owner));
+      plan.rule_hits.push_back(static_cast<std::size_t>(route.owner));
       continue;
     }
     if (route.kind == Route::Kind::node) {
       if (goes_live(attempt) && settings_.cluster.reaches(route.place))
-        remote_.direct.try_emplace(route.place);
+        plan.forwards.try_emplace(route.place);
       continue;
     }
-    if ((route.options & no_local) != 0 && route.same_owner(from)) continue;
+    if ((route.options & no_local) != 0 && route.same_owner(*plan.from)) continue;
     const std::uint8_t options = delivery_options(settings_, view, route.options);
     const bool stored = route.kind == Route::Kind::session && (options & 3) != 0;
     if (!goes_live(attempt) && !stored) continue;
     if (route.kind != Route::Kind::connection || route.place != settings_.place()) {
       const bool is_late = attempt != Attempt::only && route.kind == Route::Kind::session &&
                            (route.options & no_local) != 0;
-      add_target(view, route, static_cast<std::uint8_t>(options | (is_late ? not_to_sender : 0)));
+      add_target(plan, route, static_cast<std::uint8_t>(options | (is_late ? not_to_sender : 0)));
       continue;
     }
     if (attempt == Attempt::first && settings_.cluster.is_replicated) {
@@ -237,9 +236,9 @@ void Publisher::sort_out(const MessageView& view, MessageRef& kept, const Route&
       if (*is_repeat) continue;
     }
     if (view.retain) watch_.came_live({route.place, route.owner}, view.topic);
-    const auto place = static_cast<std::size_t>(&route - matches_.routes.data());
-    if (place < merged_ids_.size()) {
-      live.deliver(route.owner, view, kept, options, merged_ids_[place]);
+    const auto place = static_cast<std::size_t>(&route - plan.matches.routes.data());
+    if (place < plan.merged_ids.size()) {
+      live.deliver(route.owner, view, kept, options, plan.merged_ids[place]);
     } else {
       ids.clear();
       if (route.subscription_id != 0) ids.push_back(route.subscription_id);
@@ -248,8 +247,9 @@ void Publisher::sort_out(const MessageView& view, MessageRef& kept, const Route&
   }
 }
 
-void Publisher::send(const MessageView& view, const MessageView& received, const MessageRef& kept,
-                     Repeat repeat, bool retains, const ReplyTo& reply, Open& open) {
+void Publisher::send(PublishPlan& plan, const MessageRef& kept, const ReplyTo& reply, Open& open) {
+  const MessageView& view = *plan.view;
+  const Repeat repeat = repeat_of(plan.attempt);
   const auto to_place = [&](Place place) {
     return ReplyTo{reply.place, reply.number, reply.publisher,
                    open_.heard().tell(reply.publisher, place)};
@@ -257,7 +257,7 @@ void Publisher::send(const MessageView& view, const MessageView& received, const
   const auto put_in_lane = [&](LaneId lane, auto hop) {
     if (view.qos != 0) {
       hop.reply = reply;
-      if (!router_->send(lane, std::move(hop), repeat, true, open)) remote_.is_refused = true;
+      if (!router_->send(lane, std::move(hop), repeat, true, open)) plan.is_refused = true;
       return;
     }
     const Place place = settings_.leader_of(lane);
@@ -268,34 +268,31 @@ void Publisher::send(const MessageView& view, const MessageView& received, const
       output_.hops[place].emplace_back(std::move(hop));
     }
   };
-  for (std::uint16_t shard = 0; shard < settings_.shards; ++shard) {
-    if (targets_[shard].empty()) continue;
+  for (std::uint16_t shard = 0; plan.has_deliveries && shard < settings_.shards; ++shard) {
+    PublishPlan::ShardPart& part = plan.shards[shard];
+    if (part.deliveries.empty()) continue;
     const Place place = place_of(settings_.cluster.member, shard);
-    const ReplyTo to = durable_[shard] ? to_place(place) : ReplyTo{};
-    if (durable_[shard]) ++open.parts;
+    const ReplyTo to = part.is_durable ? to_place(place) : ReplyTo{};
+    if (part.is_durable) ++open.parts;
     output_.hops[place].emplace_back(
-        hop::PublishTo{Carried{kept}, std::move(targets_[shard]), repeat, to});
-    targets_[shard].clear();
-    durable_[shard] = false;
+        hop::PublishTo{Carried{kept}, std::move(part.deliveries), repeat, to});
   }
-  if (!rule_hits_.empty() || appended_ != nullptr) {
-    const MessageRef original =
-        received.expires_at == view.expires_at ? nullptr : storage::Message::make(received);
-    for (hop::StreamAppend& append : rules_.ask_all(rule_hits_, std::exchange(appended_, nullptr),
+  if (!plan.rule_hits.empty() || plan.appended != nullptr) {
+    const MessageView& received = *plan.received;
+    const MessageRef original = &received == &view ? nullptr : storage::Message::make(received);
+    for (hop::StreamAppend& append : rules_.ask_all(plan.rule_hits, plan.appended,
                                                     original ? original : kept, received, repeat))
       put_in_lane(append.lane, std::move(append));
   }
-  rule_hits_.clear();
-  for (hop::StreamAppend& notice : std::exchange(discarded_, {})) {
+  for (hop::StreamAppend& notice : plan.discarded) {
     const LaneId lane = notice.lane;
     put_in_lane(lane, std::move(notice));
   }
-  if (command_reply_) {
-    const LaneId lane = cluster::lane_of(command_reply_->device);
-    put_in_lane(lane, std::move(*command_reply_));
-    command_reply_.reset();
+  if (plan.command_reply != nullptr) {
+    const LaneId lane = cluster::lane_of(plan.command_reply->device);
+    put_in_lane(lane, std::move(*plan.command_reply));
   }
-  if (retains) {
+  if (plan.retains) {
     const Place place = place_of(settings_.cluster.member, shard_of_topic(view.topic));
     if (view.qos != 0) ++open.parts;
     output_.hops[place].emplace_back(
@@ -313,22 +310,23 @@ void Publisher::begin_turn(StoreMillis now) {
   router_->on_time(now);
 }
 
-bool Publisher::refuse_for_full_disk(const MessageView& view, const Route& from) {
+bool Publisher::refuse_for_full_disk(const PublishPlan& plan) {
+  const MessageView& view = *plan.received;
   const auto is_queued_here = [&](const Route& route) {
-    const bool is_own = (route.options & no_local) != 0 && route.same_owner(from);
+    const bool is_own = (route.options & no_local) != 0 && route.same_owner(*plan.from);
     return route.kind == Route::Kind::session && route.is_queued() && !is_own &&
            member_of(settings_.leader_of(route.place)) == settings_.cluster.member &&
            !has_ended_(route);
   };
   std::vector<std::size_t> places;
-  for (const Route& route : matches_.routes) {
+  for (const Route& route : plan.matches.routes) {
     if (route.kind == Route::Kind::rule && std::ranges::count(places, route.owner) == 0)
       places.push_back(static_cast<std::size_t>(route.owner));
   }
   const RuleEngine::Preview preview = rules_.preview(places, view);
   const bool lacks_session_space =
       !room_.sessions && (preview.has_local_report || (view.retain && !view.payload.empty()) ||
-                          std::ranges::any_of(matches_.routes, is_queued_here));
+                          std::ranges::any_of(plan.matches.routes, is_queued_here));
   if (!lacks_session_space && (room_.streams || !preview.has_local_record)) return false;
   ++counters_.refused_disk_full;
   for (hop::StreamAppend& notice : preview.notices) {
@@ -338,40 +336,48 @@ bool Publisher::refuse_for_full_disk(const MessageView& view, const Route& from)
   return true;
 }
 
-std::optional<MessageView> Publisher::with_default_expiry(const MessageView& view) const {
+void Publisher::apply_default_expiry(PublishPlan& plan, MessageRef& kept) const {
+  const MessageView& view = *plan.received;
   const auto is_rule = [](const Route& route) { return route.kind == Route::Kind::rule; };
-  if (view.expires_at != 0 || (!view.retain && std::ranges::all_of(matches_.routes, is_rule)))
-    return std::nullopt;
+  if (view.expires_at != 0 || (!view.retain && std::ranges::all_of(plan.matches.routes, is_rule)))
+    return;
   const DefaultExpiry* const line =
       find_default_expiry(settings_.default_expiries, settings_.command_prefix, view.topic);
   if (line == nullptr || line->seconds == 0 || mqtt::is_drop_notice(view.properties, view.payload))
-    return std::nullopt;
-  MessageView expiring = view;
-  expiring.expires_at = now_ + StoreMillis{line->seconds} * 1000;
-  return expiring;
+    return;
+  plan.expiring = view;
+  plan.expiring.expires_at = now_ + StoreMillis{line->seconds} * 1000;
+  plan.view = &plan.expiring;
+  plan.borrowed = std::exchange(kept, nullptr);
 }
 
 Publisher::Outcome Publisher::publish(const MessageView& received, const TopicClass& topic,
                                       MessageRef kept, const Route& from, Attempt attempt,
-                                      const Waiter& waiter, LiveSink& live) {
-  match(received.topic);
-  if (topic.skips_subscribers()) matches_.routes.clear();
-  const std::optional<MessageView> expiring =
-      settings_.default_expiries.empty() ? std::nullopt : with_default_expiry(received);
-  const MessageView& view = expiring ? *expiring : received;
-  // Both views may borrow the caller's message, so it lives until the end.
-  const MessageRef borrowed = expiring ? std::exchange(kept, nullptr) : nullptr;
-  if (topic.is_appended()) appended_ = &topic;
-  const bool matched = !matches_.routes.empty() || command_reply_ || topic.is_appended();
+                                      const Waiter& waiter, LiveSink& live,
+                                      hop::CommandReply* command_reply) {
+  const PlanLease lease{spare_plan_, settings_.shards, received, from, attempt};
+  PublishPlan& plan = lease.plan();
+  match(received.topic, plan.matches);
+  if (topic.skips_subscribers()) {
+    plan.matches.routes.clear();
+  } else {
+    plan.retains = received.retain;
+  }
+  if (!settings_.default_expiries.empty()) apply_default_expiry(plan, kept);
+  const MessageView& view = *plan.view;
+  if (topic.is_appended()) plan.appended = &topic;
+  plan.command_reply = command_reply;
+  const bool matched =
+      !plan.matches.routes.empty() || command_reply != nullptr || plan.appended != nullptr;
   if (!matched) ++counters_.no_match;
-  if (attempt == Attempt::repeat) router_->on_repeat(view, matches_);
+  if (attempt == Attempt::repeat) router_->on_repeat(view, plan.matches);
   // A command's reply and a device's request are left to their lanes, which have more space.
   const bool is_full = room_ != DiskRoom{} && !topic.is_always_stored() &&
-                       can_be_resent(view, from, waiter) && refuse_for_full_disk(received, from);
+                       can_be_resent(view, from, waiter) && refuse_for_full_disk(plan);
   const bool overtakes = view.qos != 0 && open_.has_missed({from.place, from.owner});
   if (overtakes) {
     // An outbox repeats only what is stored, so clean sessions get its message now or never.
-    std::erase_if(matches_.routes, [attempt](const Route& route) {
+    std::erase_if(plan.matches.routes, [attempt](const Route& route) {
       const bool is_live = route.kind == Route::Kind::connection || route.kind == Route::Kind::node;
       return !is_live || attempt != Attempt::first;
     });
@@ -381,20 +387,15 @@ Publisher::Outcome Publisher::publish(const MessageView& received, const TopicCl
     if (is_live && view.qos != 0 && node != settings_.cluster.member)
       missed_live_.note(node, view.topic);
   }
-  const bool is_refused = is_full || !router_->take_lanes(view, attempt, matches_);
-  if (is_refused) matches_.routes.clear();
-  if (is_refused || overtakes) {  // No stored part may go out, or each retry would repeat it.
-    appended_ = nullptr;
-    command_reply_.reset();
-    remote_.is_refused = true;
-  }
-  sort_out(view, kept, from, attempt, live);
-  const bool retains = view.retain && !overtakes && !topic.skips_subscribers() && !is_refused;
-  if (!send_live(view, attempt, retains)) return {matched, false, {}};
+  const bool is_refused = is_full || !router_->take_lanes(plan);
+  if (is_refused) plan.matches.routes.clear();
+  if (is_refused || overtakes) plan.refuse();
+  sort_out(plan, kept, live);
+  if (plan.has_deliveries) pass_live(plan);
+  if (!plan.needs_hops()) return {matched, false, {}};
   Open open;
   open.waiter = waiter;
-  const bool waits =
-      hand_on(view, received, std::move(kept), from, attempt, retains, std::move(open));
+  const bool waits = hand_on(plan, std::move(kept), std::move(open));
   const RuleCost cost = rules_.take_cost();
   budget_.spend(cost.steps);
   if (waits) open_.charge_newest(cost.grown_bytes);
@@ -402,35 +403,30 @@ Publisher::Outcome Publisher::publish(const MessageView& received, const TopicCl
 }
 
 // To connections of other shards, where nobody has to store it and no retained copy races it.
-void Publisher::pass_live(const MessageView& view) {
+void Publisher::pass_live(PublishPlan& plan) {
+  const MessageView& view = *plan.view;
+  const bool may_be_repeated = plan.attempt == Attempt::first && settings_.cluster.is_replicated;
+  if (view.retain || may_be_repeated) return;
   const auto is_live = [](const Delivery& each) { return each.kind == Route::Kind::connection; };
   for (std::uint16_t shard = 0; shard < settings_.shards; ++shard) {
-    std::vector<Delivery>& to = targets_[shard];
+    std::vector<Delivery>& to = plan.shards[shard].deliveries;
     if (to.empty() || !std::ranges::all_of(to, is_live)) continue;
     pack_live(view, to, output_.hops[place_of(settings_.cluster.member, shard)]);
     to.clear();
   }
 }
 
-bool Publisher::send_live(const MessageView& view, Attempt attempt, bool retains) {
-  const bool may_be_repeated = attempt == Attempt::first && settings_.cluster.is_replicated;
-  if (!view.retain && !may_be_repeated) pass_live(view);
-  return retains || !rule_hits_.empty() || appended_ != nullptr || command_reply_ ||
-         remote_.is_refused || !remote_.direct.empty() || remote_.has_queues ||
-         std::ranges::any_of(targets_, [](const auto& list) { return !list.empty(); });
-}
-
 // What is not done at once goes to other shards and nodes. True: something has to be committed.
-bool Publisher::hand_on(const MessageView& view, const MessageView& received, MessageRef kept,
-                        const Route& from, Attempt attempt, bool retains, Open open) {
+bool Publisher::hand_on(PublishPlan& plan, MessageRef kept, Open open) {
+  const MessageView& view = *plan.view;
   if (!kept) kept = storage::Message::make(view);
-  const Repeat repeat = repeat_of(attempt);
-  const ReplyTo reply{settings_.place(), open_.next_number(), {from.place, from.owner}, 0};
-  if (retains && !rule_hits_.empty() && goes_live(attempt) &&
+  const PublisherId publisher{plan.from->place, plan.from->owner};
+  const ReplyTo reply{settings_.place(), open_.next_number(), publisher, 0};
+  if (plan.retains && !plan.rule_hits.empty() && goes_live(plan.attempt) &&
       mqtt::find_user_property(view.properties, mqtt::repeat_property)) {
-    rule_hits_.clear();
+    plan.rule_hits.clear();
     hop::Forward for_rules;
-    for_rules.message = Carried{with_user_as_mark(received, received.user)};
+    for_rules.message = Carried{with_user_as_mark(*plan.received, plan.received->user)};
     for_rules.from_kind = Route::Kind::rule;
     if (view.qos != 0) {
       for_rules.reply = {reply.place, reply.number, {}, 0};
@@ -439,13 +435,12 @@ bool Publisher::hand_on(const MessageView& view, const MessageView& received, Me
     output_.hops[place_of(settings_.cluster.member, shard_of_topic(view.topic))].emplace_back(
         std::move(for_rules));
   }
-  send(view, received, kept, repeat, retains, reply, open);
-  if (std::exchange(remote_.has_queues, false))
-    router_->send_to_queues(kept, from, attempt, reply, open);
-  if (!remote_.direct.empty()) send_far(view, kept, from, attempt, reply, open);
+  send(plan, kept, reply, open);
+  if (plan.has_queues) router_->send_to_queues(plan, kept, reply, open);
+  if (!plan.forwards.empty()) send_far(plan, kept, reply, open);
 
   open.publisher = reply.publisher;
-  if (std::exchange(remote_.is_refused, false)) {
+  if (plan.is_refused) {
     open_.miss(open);
     refuse(open, reply.number);
   }

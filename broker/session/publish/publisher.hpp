@@ -3,7 +3,7 @@
 // Publisher takes one publish to everybody who wants it: it matches the topic once, hands the
 // message to connected clean sessions of its own shard, sends one hop to each other shard, one to
 // each node where somebody wants it, one to each rule's stream and one for the retained copy, and
-// counts what has to be committed before the publish is done.
+// counts what has to be committed before the publish is done. Its steps share one PublishPlan.
 //
 // Sans-IO. Lives on the shard; not thread-safe. Owned by ShardCore; the route table, the rules
 // and the output must outlive it.
@@ -12,7 +12,6 @@
 
 #include <functional>
 #include <memory>
-#include <optional>
 
 #include "broker/auth/gate.hpp"
 #include "broker/mqtt/routing/route_table.hpp"
@@ -39,6 +38,7 @@ class Publisher {
 
   Publisher(const ShardSettings& settings, const RouteTable& routes, const RuleSet& rules,
             ShardOutput& output, ShardCounters& counters, RetainedWatch& watch, Rng rng);
+  ~Publisher();
 
   // `kept` is the message where the caller has it already. from: the publisher's own route row,
   // for no-local.
@@ -47,14 +47,13 @@ class Publisher {
     return publish(view, classify_topic(settings_, view.topic, view.sender), std::move(kept), from,
                    attempt, waiter, live);
   }
-  // The same for a caller that has classified the topic.
+  // The same for a caller that has classified the topic. `command_reply` is what the message
+  // reports about a command. It is moved to its lane, and the publish waits for that commit too.
   Outcome publish(const storage::MessageView& view, const TopicClass& topic,
                   storage::MessageRef kept, const Route& from, Attempt attempt,
-                  const Waiter& waiter, LiveSink& live);
+                  const Waiter& waiter, LiveSink& live, hop::CommandReply* command_reply = nullptr);
   // Into its sender's lane, which publishes it when it is due. A waiter hears when it is there.
   void publish_later(hop::PublishLater later, const Waiter& waiter);
-  // What the next publish also says of a command; it is done when that is on disk, too.
-  void add_command_reply(hop::CommandReply reply) { command_reply_ = std::move(reply); }
   // For an authorized message that is discarded: makes the state that it was for unfit for guards.
   // Bridges get a drop notice. Returns true if on_published() will follow.
   bool report_discarded(const storage::MessageView& view, const TopicClass& topic,
@@ -126,28 +125,23 @@ class Publisher {
 
  private:
   using Open = OpenPublish;
-  void match(BytesView topic);  // Into matches_.
-  void merge_owners();
+  void match(BytesView topic, Matches& matches);
+  // Returns the routes of a topic that is only asked about. They are valid until the next call.
+  const std::vector<Route>& probe(BytesView topic);
   // Returns true if this node would refuse a stored part of the matched publish. It then counts the
   // refusal and makes the state that the message was for unfit for guards.
-  bool refuse_for_full_disk(const storage::MessageView& view, const Route& from);
-  // Passes a message on to other shards, and returns true if hand_on() has more to send.
-  bool send_live(const storage::MessageView& view, Attempt attempt, bool retains);
-  // Returns the matched message with the expiry of default_message_expiry, if it gets one.
-  std::optional<storage::MessageView> with_default_expiry(const storage::MessageView& view) const;
-  // Rules get `received`, which is `view` without a default expiry.
-  bool hand_on(const storage::MessageView& view, const storage::MessageView& received,
-               storage::MessageRef kept, const Route& from, Attempt attempt, bool retains,
-               Open open);
-  void sort_out(const storage::MessageView& view, storage::MessageRef& kept, const Route& from,
-                Attempt attempt, LiveSink& live);
-  void pass_live(const storage::MessageView& view);
-  void add_target(const storage::MessageView& view, const Route& route, std::uint8_t options);
-  void send(const storage::MessageView& view, const storage::MessageView& received,
-            const storage::MessageRef& kept, Repeat repeat, bool retains, const ReplyTo& reply,
-            Open& open);
-  void send_far(const storage::MessageView& view, const storage::MessageRef& kept,
-                const Route& from, Attempt attempt, const ReplyTo& reply, Open& open);
+  bool refuse_for_full_disk(const PublishPlan& plan);
+  // Gives the matched message the expiry of default_message_expiry, if it gets one. `kept` lacks
+  // that expiry, so it is then emptied.
+  void apply_default_expiry(PublishPlan& plan, storage::MessageRef& kept) const;
+  // Delivers to this shard's connections, and lists the other routes in the plan.
+  void sort_out(PublishPlan& plan, storage::MessageRef& kept, LiveSink& live);
+  void add_target(PublishPlan& plan, const Route& route, std::uint8_t options);
+  void pass_live(PublishPlan& plan);
+  bool hand_on(PublishPlan& plan, storage::MessageRef kept, Open open);
+  void send(PublishPlan& plan, const storage::MessageRef& kept, const ReplyTo& reply, Open& open);
+  void send_far(PublishPlan& plan, const storage::MessageRef& kept, const ReplyTo& reply,
+                Open& open);
   // Fails the publish in a later step of this turn.
   void refuse(Open& open, std::uint64_t number);
   void note_missed(MemberNumber node, const storage::MessageView& view);
@@ -164,16 +158,8 @@ class Publisher {
   DiskRoom room_;
   std::function<bool(const Route&)> has_ended_;
   TurnBudget budget_;
-  Matches matches_;
-  std::vector<std::vector<std::uint32_t>> merged_ids_;  // By place in matches_, where merged.
-  std::vector<std::vector<Delivery>> targets_;          // By shard.
-  std::vector<bool> durable_;                           // By shard: its hop has to be committed.
-  std::vector<std::size_t> rule_hits_;
-  const TopicClass* appended_ =
-      nullptr;  // Set during publish() if the topic itself asks for an append.
-  std::optional<hop::CommandReply> command_reply_;
-  std::span<hop::StreamAppend> discarded_;  // Set during report_discarded().
-  RemoteTargets remote_;
+  std::unique_ptr<PublishPlan> spare_plan_;  // Used only through a PlanLease.
+  Matches probed_;                           // The result of probe().
   MissedPublishes missed_live_;
   LiveOnce live_once_;
   OpenPublishes open_{settings_, output_};

@@ -4,6 +4,7 @@
 
 #include "broker/session/context/planted_fault.hpp"
 #include "broker/session/context/retained_repeat.hpp"
+#include "broker/session/publish/publish_plan.hpp"
 #include "broker/session/publish/publisher.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
@@ -13,9 +14,12 @@ using storage::MessageRef;
 using storage::MessageView;
 
 // One hop to each node, whoever wants it there.
-void Publisher::send_far(const MessageView& view, const MessageRef& kept, const Route& from,
-                         Attempt attempt, const ReplyTo& reply, Open& open) {
-  for (auto& [node, lanes] : std::exchange(remote_.direct, {})) {
+void Publisher::send_far(PublishPlan& plan, const MessageRef& kept, const ReplyTo& reply,
+                         Open& open) {
+  const MessageView& view = *plan.view;
+  const Route& from = *plan.from;
+  const Attempt attempt = plan.attempt;
+  for (auto& [node, lanes] : plan.forwards) {
     const Place place = settings_.cluster.counterpart(node, settings_.shard);
     hop::Forward forward{Carried{kept},    reply.publisher,    from.kind, goes_live(attempt),
                          std::move(lanes), repeat_of(attempt), {}};
@@ -119,8 +123,15 @@ void Publisher::on(hop::Forward& forward, LiveSink& live) {
   if (forward.repeat != Repeat::none && forward.live) {
     forward.live = open_.forwarded().goes_live(view.origin);
   }
-  routes_.match(view.topic, matches_);
-  std::erase_if(matches_.routes, [&](const Route& route) {
+  const Route from{forward.from.owner, 0, forward.from.place, forward.from_kind, 0};
+  const Attempt attempt = forward.repeat == Repeat::none       ? Attempt::only
+                          : forward.repeat == Repeat::in_doubt ? Attempt::in_doubt
+                          : forward.live                       ? Attempt::first
+                                                               : Attempt::repeat;
+  const PlanLease lease{spare_plan_, settings_.shards, view, from, attempt};
+  PublishPlan& plan = lease.plan();
+  routes_.match(view.topic, plan.matches);
+  std::erase_if(plan.matches.routes, [&](const Route& route) {
     switch (route.kind) {
       case Route::Kind::connection: return !forward.live;
       case Route::Kind::session: return !std::ranges::binary_search(forward.lanes, route.place);
@@ -128,20 +139,13 @@ void Publisher::on(hop::Forward& forward, LiveSink& live) {
       default: return true;
     }
   });
-  if (forward.repeat == Repeat::in_doubt) router_->count_unwanted(forward.lanes, matches_);
-  const Route from{forward.from.owner, 0, forward.from.place, forward.from_kind, 0};
-  const Attempt attempt = forward.repeat == Repeat::none       ? Attempt::only
-                          : forward.repeat == Repeat::in_doubt ? Attempt::in_doubt
-                          : forward.live                       ? Attempt::first
-                                                               : Attempt::repeat;
-  sort_out(view, kept, from, attempt, live);
+  if (forward.repeat == Repeat::in_doubt) router_->count_unwanted(forward.lanes, plan.matches);
+  sort_out(plan, kept, live);
   Open open;
   open.forwarded = forward.reply;
   open.origin = view.origin;
-  if (send_live(view, attempt, false) &&
-      hand_on(view, view, kept, from, attempt, false, std::move(open))) {
-    return;
-  }
+  if (plan.has_deliveries) pass_live(plan);
+  if (plan.needs_hops() && hand_on(plan, kept, std::move(open))) return;
   if (is_stored) open_.forwarded().end(view.origin);
   open_.answer(forward.reply, false);
 }
@@ -158,21 +162,21 @@ std::vector<hop::PublishTo> Publisher::expand(const hop::Enqueue& enqueue, LiveS
   }
   storage::MessageRef kept = enqueue.message.message;
   const storage::MessageView& view = kept->view();
-  routes_.match(view.topic, matches_);
-  std::erase_if(matches_.routes, [&](const Route& route) {
-    return route.kind != Route::Kind::session || part_of_lane[route.place] == 0;
-  });
   const PublisherId& publisher = enqueue.reply.publisher;
   const Route from{publisher.owner, 0, publisher.place, enqueue.from_kind, 0};
   const bool is_owed = enqueue.repeat == Repeat::owed;
   const Attempt attempt = enqueue.live ? (is_owed ? Attempt::first : Attempt::only)
                                        : (is_owed ? Attempt::repeat : Attempt::in_doubt);
-  sort_out(view, kept, from, attempt, live);
-  for (Delivery& delivery : targets_[settings_.shard]) {
+  const PlanLease lease{spare_plan_, settings_.shards, view, from, attempt};
+  PublishPlan& plan = lease.plan();
+  routes_.match(view.topic, plan.matches);
+  std::erase_if(plan.matches.routes, [&](const Route& route) {
+    return route.kind != Route::Kind::session || part_of_lane[route.place] == 0;
+  });
+  sort_out(plan, kept, live);
+  for (Delivery& delivery : plan.shards[settings_.shard].deliveries) {
     parts[part_of_lane[delivery.place] - 1u].deliveries.push_back(std::move(delivery));
   }
-  targets_[settings_.shard].clear();
-  durable_[settings_.shard] = false;
   return parts;
 }
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/session/publish/publish_plan.hpp"
 #include "broker/session/publish/publish_spool.hpp"
 
 namespace naru::broker {
@@ -28,20 +29,19 @@ bool fits_in_memory(const ShardSettings& settings, std::uint64_t bytes, std::siz
 }  // namespace
 
 // Every replica announces its lanes' filters, so one lane can match several times.
-bool ReplicatedRouter::take_lanes(const storage::MessageView& view, SendAttempt attempt,
-                                  Matches& matches) {
-  lanes_.clear();
-  std::erase_if(matches.routes, [this](const Route& route) {
+bool ReplicatedRouter::take_lanes(PublishPlan& plan) {
+  const storage::MessageView& view = *plan.view;
+  std::erase_if(plan.matches.routes, [&plan](const Route& route) {
     const bool is_in_lane = route.kind == Route::Kind::session || route.kind == Route::Kind::lane;
-    if (is_in_lane) lanes_.push_back(route.place);
+    if (is_in_lane) plan.relayed.push_back(route.place);
     return is_in_lane;
   });
-  if (lanes_.empty()) return true;
-  sort_unique(lanes_);
-  const bool can_be_refused = view.qos != 0 && repeat_of(attempt) != Repeat::owed;
-  if (can_be_refused && !fits_in_memory(settings_, view.payload.size(), lanes_.size()))
+  if (plan.relayed.empty()) return true;
+  sort_unique(plan.relayed);
+  const bool can_be_refused = view.qos != 0 && repeat_of(plan.attempt) != Repeat::owed;
+  if (can_be_refused && !fits_in_memory(settings_, view.payload.size(), plan.relayed.size()))
     return false;
-  remote_.has_queues = true;
+  plan.has_queues = true;
   return true;
 }
 
@@ -59,23 +59,23 @@ bool ReplicatedRouter::send(LaneId lane, LaneHop&& hop, Repeat repeat, bool /*ma
   return true;
 }
 
-void ReplicatedRouter::send_to_queues(const storage::MessageRef& kept, const Route& from,
-                                      SendAttempt attempt, const ReplyTo& reply,
-                                      OpenPublish& open) {
-  hop::Enqueue enqueue{Carried{kept}, from.kind, goes_live(attempt), repeat_of(attempt), {}, reply};
+void ReplicatedRouter::send_to_queues(PublishPlan& plan, const storage::MessageRef& kept,
+                                      const ReplyTo& reply, OpenPublish& open) {
+  const Repeat repeat = repeat_of(plan.attempt);
+  hop::Enqueue enqueue{Carried{kept}, plan.from->kind, goes_live(plan.attempt), repeat, {}, reply};
   const bool is_acknowledged = kept->view().qos != 0;
   if (!is_acknowledged) enqueue.reply.number = 0;
-  std::erase_if(lanes_, [&](LaneId lane) {
+  std::erase_if(plan.relayed, [&](LaneId lane) {
     if (is_acknowledged) {
       const bool is_unavailable = !add_part(lane, enqueue.repeat, open);
-      if (is_unavailable) remote_.is_refused = true;
+      if (is_unavailable) plan.is_refused = true;
       return is_unavailable;
     }
     const bool is_slow = settings_.cluster.is_slow(settings_.cluster.home_of(lane));
     if (is_slow) ++counters_.dropped_node_slow;
     return is_slow;
   });
-  relay_.send(enqueue, lanes_);
+  relay_.send(enqueue, plan.relayed);
 }
 
 void ReplicatedRouter::send_spooled(const SpooledHop& hop, std::uint64_t number,

@@ -14,15 +14,14 @@ namespace naru::broker {
 class ReplicatedRouter final : public LaneRouter {
  public:
   ReplicatedRouter(const ShardSettings& settings, ShardOutput& output, ShardCounters& counters,
-                   OpenPublishes& open, RemoteTargets& remote)
-      : LaneRouter(settings, output, counters, open, remote),
-        relay_(settings, output, open.heard()) {
+                   OpenPublishes& open)
+      : LaneRouter(settings, output, counters, open), relay_(settings, output, open.heard()) {
     relay_.follow_leaders();
   }
 
-  bool take_lanes(const storage::MessageView& view, SendAttempt attempt, Matches& matches) override;
-  void send_to_queues(const storage::MessageRef& kept, const Route& from, SendAttempt attempt,
-                      const ReplyTo& reply, OpenPublish& open) override;
+  bool take_lanes(PublishPlan& plan) override;
+  void send_to_queues(PublishPlan& plan, const storage::MessageRef& kept, const ReplyTo& reply,
+                      OpenPublish& open) override;
   bool send(LaneId lane, LaneHop&& hop, Repeat repeat, bool may_spool, OpenPublish& open) override;
   bool can_send(const SpooledHop& /*hop*/) const override { return true; }  // It waits here.
   void send_spooled(const SpooledHop& hop, std::uint64_t number, OpenPublish& open) override;
@@ -37,7 +36,6 @@ class ReplicatedRouter final : public LaneRouter {
   bool add_part(LaneId lane, Repeat repeat, OpenPublish& open);
 
   LaneRelay relay_;
-  std::vector<LaneId> lanes_;  // Of the current publish.
 };
 
 }  // namespace naru::broker

@@ -22,8 +22,7 @@ TEST_CASE("a lane move holds a client's messages behind those in flight", "[clus
   ShardOutput output;
   ShardCounters counters;
   OpenPublishes publishes{settings, output};
-  RemoteTargets remote;
-  DirectRouter router{settings, output, counters, publishes, remote};
+  DirectRouter router{settings, output, counters, publishes};
   const PublisherId client{7, 1};
   OpenPublish& open = publishes.add({});
   open.waiter.kind = Waiter::Kind::outbox;
@@ -47,8 +46,7 @@ TEST_CASE("a publish is complete only after both halves of each joined hop", "[c
   ShardOutput output;
   ShardCounters counters;
   OpenPublishes publishes{settings, output};
-  RemoteTargets remote;
-  DirectRouter router{settings, output, counters, publishes, remote};
+  DirectRouter router{settings, output, counters, publishes};
   const std::uint64_t number = publishes.next_number() | half_answer;
   OpenPublish& open = publishes.add({});
   std::vector<MemberNumber> answers{1, 1, 2, 2, 2, 2};
