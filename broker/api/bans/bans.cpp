@@ -74,8 +74,9 @@ awaitable<Json> count_banned_connections(Control* control, BanTarget target) {
   const HttpResponse own = co_await std::move(counting);
   Json counts = parse_json(own.body).value_or(Json{});
   auto connections = counts.at("connections").get<std::uint64_t>();
-  auto calling = call_every_member(
-      control, make_request("POST", "/v1/internal/fleet", dump(call), ban_count_wait_s));
+  auto calling =
+      ask_others(control, make_request("POST", "/v1/internal/fleet", dump(call), ban_count_wait_s),
+                 Audience::every_member);
   const OtherNodes others = co_await std::move(calling);
   for (const OtherNodes::Told& each : others.told) {
     const Json part = parse_json(each.body).value_or(Json::object());

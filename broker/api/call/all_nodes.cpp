@@ -8,42 +8,23 @@
 
 namespace naru::broker {
 
-awaitable<OtherNodes> ask_others(Control* control, Bytes target, const char* method) {
-  target += target.find('?') == Bytes::npos ? "?local=true" : "&local=true";
-  OtherNodes others;
+awaitable<OtherNodes> ask_others(Control* control, HttpRequest request, Audience audience) {
+  if (audience == Audience::lane_leaders) set_parameter(request, "local", "true");
   // A replicated node that leads no lanes now can lead some at any time, so changes reach it too.
-  const bool is_for_all = BytesView{method} == "POST" && control->replication();
+  const bool is_for_all = request.method == "POST" && control->replication();
+  OtherNodes others;
   for (const MemberFacts& member : control->members()) {
     if (member.number == 0 || member.state == "self") continue;
-    if (member.lanes.empty() && !is_for_all) continue;
+    const bool is_needed = audience == Audience::every_member || !member.lanes.empty();
+    if (!is_needed && !is_for_all) continue;
     std::optional<HttpResponse> response;
     if (member.linked) {
-      auto passing = control->pass_on(member.number, make_request(method, target));
+      auto passing = control->pass_on(member.number, request);
       response = co_await std::move(passing);
     }
     if (response && response->status == 200) {
       others.told.push_back({member.number, std::move(response->body)});
-    } else if (!response || !member.lanes.empty()) {  // A witness may have no such object.
-      others.silent.push_back(member.number);
-    }
-  }
-  co_return others;
-}
-
-awaitable<OtherNodes> call_every_member(Control* control, HttpRequest request) {
-  OtherNodes others;
-  const std::vector<MemberFacts> members = control->members();
-  for (const MemberFacts& member : members) {
-    if (member.number == 0 || member.state == "self") continue;
-    if (!member.linked) {
-      others.silent.push_back(member.number);
-      continue;
-    }
-    auto calling = call_node(control, member.number, request);
-    HttpResponse response = co_await std::move(calling);
-    if (response.status == 200) {
-      others.told.push_back({member.number, std::move(response.body)});
-    } else {
+    } else if (!response || is_needed) {  // A witness may have no such object.
       others.silent.push_back(member.number);
     }
   }

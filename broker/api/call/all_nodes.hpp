@@ -19,15 +19,17 @@ struct OtherNodes {
     Bytes body;  // Of a response with status 200.
   };
   std::vector<Told> told;
-  std::vector<std::uint16_t> silent;  // They are home to lanes, and did not answer.
+  std::vector<std::uint16_t> silent;  // Their answer is needed, and was not status 200.
 };
-// method: GET, POST or DELETE; target: as in a request line. On a node without a cluster nobody is
-// asked.
-awaitable<OtherNodes> ask_others(Control* control, Bytes target, const char* method = "GET");
-
-// Sends the request to every other member, also to one without lanes, which can have connections.
-// A member that does not respond with status 200 is `silent`.
-awaitable<OtherNodes> call_every_member(Control* control, HttpRequest request);
+enum class Audience : std::uint8_t {
+  // The members that lead lanes, each for its own part (local=true). In a replicated cluster, a
+  // POST also reaches the other members, which may refuse it without being `silent`.
+  lane_leaders,
+  every_member,  // Also a member without lanes, which can have connections.
+};
+// Sends the request to the other members, one after another. A single node asks nobody.
+awaitable<OtherNodes> ask_others(Control* control, HttpRequest request,
+                                 Audience audience = Audience::lane_leaders);
 
 // Waits until Control::replication() reflects everything that happened before the call.
 awaitable<void> await_fresh_status(Control* control);

@@ -52,7 +52,7 @@ Answer get_refusal(Call call) {
   if (!is_local(call.request)) {
     Bytes target = write_path({"v1", "clients", client_id, "refusal"});
     target.append("?").append(of_guest).append("=true");  // Or they would pass it back.
-    auto calling = ask_others(call.control, std::move(target));
+    auto calling = ask_others(call.control, make_request("GET", std::move(target)));
     const OtherNodes others = co_await std::move(calling);
     for (const OtherNodes::Told& each : others.told)
       refusals.push_back(parse_json(each.body).value_or(Json::object()).value("refusal", Json{}));

@@ -101,7 +101,6 @@ awaitable<Json> step_trace_here(Control* control, TraceSpec spec, TraceStep step
 }
 
 // Adds the other nodes' parts to this node's, and returns the whole as a TracePage.
-// ask_others() would skip a node without lanes, which can have connections all the same.
 awaitable<Json> step_trace_elsewhere(Control* control, TraceSpec spec, TraceStep step, Json own) {
   Bytes target = write_path({"v1", "internal", "traces", spec.client_id, spec.id});
   target += "?step=" + std::to_string(static_cast<unsigned>(step)) +
@@ -113,7 +112,8 @@ awaitable<Json> step_trace_elsewhere(Control* control, TraceSpec spec, TraceStep
             {"payload_bytes", spec.payload_bytes}};
   Json lines = std::move(own["lines"]);
   auto dropped = own["dropped"].get<std::uint64_t>();
-  auto calling = call_every_member(control, make_request("POST", target, {}, trace_peer_seconds));
+  auto calling = ask_others(control, make_request("POST", target, {}, trace_peer_seconds),
+                            Audience::every_member);
   const OtherNodes others = co_await std::move(calling);
   for (const OtherNodes::Told& each : others.told) {
     Json part = parse_json(each.body).value_or(Json::object());

@@ -140,7 +140,7 @@ Answer decide_everywhere(Call call, bool releases) {
   const std::optional<std::size_t> own = co_await std::move(deciding);
   if (is_local(call.request)) co_return own ? reply(Json{{"count", *own}}) : not_committed();
   // A release also accepts the clock of a node that leads no lane.
-  auto asking = ask_others(call.control, call.request.target, "POST");
+  auto asking = ask_others(call.control, make_request("POST", call.request.target));
   const OtherNodes others = co_await std::move(asking);
   std::size_t count = own.value_or(0);
   for (const OtherNodes::Told& each : others.told)

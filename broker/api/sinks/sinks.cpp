@@ -103,7 +103,7 @@ Answer set_paused(Call call, bool paused) {
     }
     answer["stored"] = false;
   }
-  auto asking = ask_others(call.control, call.request.target, "POST");
+  auto asking = ask_others(call.control, make_request("POST", call.request.target));
   const OtherNodes others = co_await std::move(asking);
   if (!others.silent.empty()) answer["missing"] = others.silent;
   co_return reply(answer);
@@ -113,7 +113,7 @@ Answer set_paused(Call call, bool paused) {
 awaitable<Bytes> ask_stall_reason(const Call* call) {
   std::vector<Json> parts(1);
   parts[0]["sinks"] = sinks_json(call->control->facts().sinks, call->control->wall());
-  auto asking = ask_others(call->control, "/v1/sinks");
+  auto asking = ask_others(call->control, make_request("GET", "/v1/sinks"));
   const OtherNodes others = co_await std::move(asking);
   for (const OtherNodes::Told& node : others.told) {
     if (auto part = parse_json(node.body)) parts.push_back(std::move(*part));

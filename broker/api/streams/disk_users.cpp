@@ -122,7 +122,7 @@ awaitable<DiskUsers> find_disk_users(Control* control, bool asks_others) {
   co_await std::move(visiting);
   DiskUsers users = users_in(*survey);
   if (asks_others) {
-    auto asking = ask_others(control, "/v1/store");
+    auto asking = ask_others(control, make_request("GET", "/v1/store"));
     const OtherNodes others = co_await std::move(asking);
     for (const OtherNodes::Told& node : others.told) add_users_of_node(users, node.body);
   }

@@ -143,7 +143,7 @@ Result<std::optional<StreamCursor>> parse_until(BytesView stream, BytesView body
 // opposite setting, or 0.
 awaitable<WallMillis> spread_switch(Call call, storage::RuleSwitch turned, Json* answer) {
   Bytes target = write_path(call.request.path) + "?changed_at=" + std::to_string(turned.changed_at);
-  auto telling = ask_others(call.control, std::move(target), "POST");
+  auto telling = ask_others(call.control, make_request("POST", std::move(target)));
   const OtherNodes others = co_await std::move(telling);
   if (!others.silent.empty()) (*answer)["missing"] = others.silent;
   WallMillis newest = 0;
