@@ -10,7 +10,7 @@
 namespace naru::broker {
 namespace {
 
-constexpr unsigned ip_bits = 128, mapped_prefix_bits = 96;
+constexpr unsigned ip_bits = 128, mapped_prefix_bits = 96, client_prefix_bits = 64;
 constexpr std::size_t mapped_prefix_bytes = mapped_prefix_bits / 8;
 constexpr IpAddress first_mapped{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff}};
 
@@ -64,6 +64,10 @@ std::optional<IpRange> IpRange::parse(BytesView text) {
 
 IpRange IpRange::around(const IpAddress& address, unsigned prefix_bits) {
   return {keep_prefix(address, prefix_bits), prefix_bits};
+}
+
+IpRange IpRange::of_client(const IpAddress& address) {
+  return around(address, address.is_v4() ? ip_bits : client_prefix_bits);
 }
 
 bool IpRange::contains(const IpAddress& address) const {

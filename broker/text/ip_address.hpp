@@ -37,6 +37,9 @@ struct IpRange {
   static std::optional<IpRange> parse(BytesView text);
   // Returns the range whose prefix is the first `prefix_bits` of `address.bytes`.
   static IpRange around(const IpAddress& address, unsigned prefix_bits);
+  // Returns the addresses that limits count as one client: an IPv4 address, or the /64 of an IPv6
+  // address, because the holder of one address of such a network usually has all of them.
+  static IpRange of_client(const IpAddress& address);
 
   // An IPv6 range, even ::/0, contains no IPv4 address.
   bool contains(const IpAddress& address) const;

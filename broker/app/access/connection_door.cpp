@@ -1,30 +1,17 @@
 #include "broker/app/access/connection_door.hpp"
 
-#include <arpa/inet.h>
-#include <netinet/in.h>
-
 #include <algorithm>
-#include <iterator>
 
 #include "broker/auth/certificate_fields.hpp"
 #include "broker/shard/loop/shard_host.hpp"
+#include "broker/text/ip_address.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
 
 Bytes source_of(BytesView address) {
-  const Bytes host{address.substr(0, address.rfind(':'))};
-  in_addr v4{};
-  if (::inet_pton(AF_INET, host.c_str(), &v4) == 1) return host;
-  in6_addr v6{};
-  if (::inet_pton(AF_INET6, host.c_str(), &v6) != 1) return {};
-  char text[INET6_ADDRSTRLEN] = {};
-  if (IN6_IS_ADDR_V4MAPPED(&v6)) {
-    return ::inet_ntop(AF_INET, &v6.s6_addr[12], text, sizeof text);
-  }
-  // Whoever has one address of such a network usually has all of them.
-  std::fill(std::begin(v6.s6_addr) + 8, std::end(v6.s6_addr), std::uint8_t{0});
-  return ::inet_ntop(AF_INET6, &v6, text, sizeof text);
+  const std::optional<IpAddress> ip = IpAddress::of_peer(address);
+  return ip ? IpRange::of_client(*ip).first.text() : Bytes{};
 }
 
 void ConnectionDoor::set_limits(const LimitConfig& limits) {

@@ -18,6 +18,7 @@
 #include "broker/net/http/no_throw.hpp"
 #include "broker/net/http/reply.hpp"
 #include "broker/net/socket/descriptor_reserve.hpp"
+#include "broker/text/ip_address.hpp"
 #include "storage/base/log.hpp"
 #include "storage/base/rate_limit.hpp"
 #include "storage/base/token_bucket.hpp"
@@ -50,11 +51,12 @@ struct HttpConnection {
 };
 
 HttpPeer peer_at(const asio::ip::tcp::endpoint& tcp) {
-  const Bytes host = tcp.address().to_string(), port = std::to_string(tcp.port());
-  if (tcp.address().is_v4()) return {host + ":" + port, host};
-  auto bytes = tcp.address().to_v6().to_bytes();
-  std::fill(bytes.begin() + 8, bytes.end(), 0);
-  return {"[" + host + "]:" + port, asio::ip::address_v6{bytes}.to_string()};
+  const asio::ip::address ip = tcp.address();
+  const asio::ip::address_v6 v6 =
+      ip.is_v4() ? asio::ip::make_address_v6(asio::ip::v4_mapped, ip.to_v4()) : ip.to_v6();
+  const Bytes host = ip.is_v4() ? ip.to_string() : "[" + ip.to_string() + "]";
+  return {host + ":" + std::to_string(tcp.port()),
+          IpRange::of_client(IpAddress{v6.to_bytes()}).first.text()};
 }
 
 HttpPeer peer_of(const HttpChannel::Socket& socket) {
