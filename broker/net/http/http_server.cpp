@@ -59,10 +59,12 @@ HttpPeer peer_at(const asio::ip::tcp::endpoint& tcp) {
           IpRange::of_client(IpAddress{v6.to_bytes()}).first.text()};
 }
 
-HttpPeer peer_of(const HttpChannel::Socket& socket) {
+// Returns nothing if the peer has reset the connection already.
+std::optional<HttpPeer> peer_of(const HttpChannel::Socket& socket) {
   boost::system::error_code error;
   const Protocol::endpoint remote = socket.remote_endpoint(error);
-  if (error || remote.protocol().family() == AF_UNIX) return {"unix", "unix"};
+  if (error) return std::nullopt;
+  if (remote.protocol().family() == AF_UNIX) return HttpPeer{"unix", "unix"};
   asio::ip::tcp::endpoint tcp;
   std::memcpy(tcp.data(), remote.data(), std::min(remote.size(), tcp.capacity()));
   return peer_at(tcp);
@@ -211,8 +213,10 @@ void HttpServer::Acceptor::reject(HttpChannel::Socket& socket, BytesView reason)
 }
 
 void HttpServer::Acceptor::admit(const Ref& self, HttpChannel::Socket socket) {
+  std::optional<HttpPeer> peer = peer_of(socket);
+  if (!peer) return;
   const auto connection = std::make_shared<HttpConnection>();
-  connection->peer = peer_of(socket);
+  connection->peer = std::move(*peer);
   if (!is_public()) {
     const auto user = permitted_user(socket.native_handle());
     if (!user) {

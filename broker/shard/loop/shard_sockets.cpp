@@ -7,6 +7,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <optional>
 #include <utility>
 
 #include "broker/net/socket/descriptor_reserve.hpp"
@@ -28,10 +29,11 @@ constexpr std::size_t long_packet = 64 * 1024, unfinished_most = 4 * 1024 * 1024
 constexpr std::size_t keep_capacity = 2'048;  // Of an empty output; more is given back.
 constexpr std::size_t turned_away_most = 64;  // At a time; further ones are closed without a word.
 
-Bytes address_of(int fd) {
+// Returns nothing if the peer has reset the connection already.
+std::optional<Bytes> address_of(int fd) {
   sockaddr_storage storage{};
   socklen_t size = sizeof storage;
-  if (::getpeername(fd, reinterpret_cast<sockaddr*>(&storage), &size) != 0) return "unknown";
+  if (::getpeername(fd, reinterpret_cast<sockaddr*>(&storage), &size) != 0) return std::nullopt;
   if (storage.ss_family == AF_UNIX) return "unix";
   char text[INET6_ADDRSTRLEN] = {};
   std::uint16_t port = 0;
@@ -101,17 +103,18 @@ void Shard::accept_ready(Acceptor& acceptor) {
 
 // Whom a limit keeps out is told so, if that costs no handshake.
 void Shard::admit(int fd, Listener& listener) {
-  Peer peer{address_of(fd), listener.number, listener.identity_from != IdentityFrom::connect};
-  peer.max_qos = listener.max_qos;
-  peer.refused_versions = listener.refused_versions;
-  if (!listener.mount_point.empty()) peer.mount_point = &listener.mount_point;
   ++core_.traffic().sockets;
-  // HAProxy's health check resets its connection at once, and the socket then has no address. It
-  // must not be reported as a peer that is not trusted.
-  if (peer.address == "unknown" && !listener.trusted_proxies.empty()) {
+  std::optional<Bytes> address = address_of(fd);
+  // HAProxy's health check resets its connection at once. Such a peer can get no answer, and bans,
+  // limits and trusted_proxy cannot be applied without its address.
+  if (!address) {
     ::close(fd);
     return;
   }
+  Peer peer{std::move(*address), listener.number, listener.identity_from != IdentityFrom::connect};
+  peer.max_qos = listener.max_qos;
+  peer.refused_versions = listener.refused_versions;
+  if (!listener.mount_point.empty()) peer.mount_point = &listener.mount_point;
   const auto refusal = host_.admit_connection(fd, listener, peer.address);
   if (refusal) {
     open_turn();
