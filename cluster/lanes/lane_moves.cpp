@@ -14,7 +14,9 @@ constexpr Seconds ask_every{1};     // Until the directory says where they are.
 constexpr Seconds try_again_in{5};  // After a move that failed.
 constexpr Seconds holder_most{15};  // Longer than anybody holds who is still there.
 
-std::string node(MemberNumber number) { return "node " + std::to_string(number); }
+MoveFailure fault_of(MemberNumber member, std::string fault) {
+  return {{}, member, std::move(fault)};
+}
 
 }  // namespace
 
@@ -36,14 +38,14 @@ LaneMoves::LaneMoves(MemberNumber self, std::uint32_t incarnation, std::uint64_t
 // ---- what is asked for -------------------------------------------------------------------------
 
 std::string LaneMoves::want(const std::vector<LaneId>& lanes, MemberNumber to) {
-  if (!directory_ || !is_member(*directory_, to)) return "there is no " + node(to);
+  if (!directory_ || !is_member(*directory_, to)) return "there is no node " + std::to_string(to);
   for (const LaneId lane : lanes) {
     if (lane >= lane_count) return "there is no lane " + std::to_string(lane);
     if (directory_->lanes[lane].home != self_) {
       return "lane " + std::to_string(lane) + " is not on this node";
     }
   }
-  failure_.clear();
+  failure_ = {};
   for (const LaneId lane : lanes) {
     std::erase_if(wanted_, [&](const auto& each) { return each.first == lane; });
     if (to != self_) wanted_.emplace_back(lane, to);
@@ -75,10 +77,10 @@ void LaneMoves::begin_next() {
     const bool is_there =
         member.removed || member.number == self_ || peers_.contains(member.number);
     // What it has published for them might wait with it.
-    if (!is_there) return finish(node(member.number) + " cannot be reached");
+    if (!is_there) return finish(fault_of(member.number, " cannot be reached"));
   }
   if (!is_member(*directory_, giving_->cargo.to))
-    return finish("the target node is no longer a member");
+    return finish({"the target node is no longer a member"});
   go(Step::offering, answer_most);
   send(giving_->cargo.to, giving_->number, move::Offer{giving_->cargo});
 }
@@ -119,7 +121,7 @@ void LaneMoves::feed() {
 void LaneMoves::on_read(std::uint64_t number, std::vector<Bytes> records,
                         const std::string& failure) {
   if (!giving_ || giving_->number != number || giving_->step != Step::copying) return;
-  if (!failure.empty()) return finish(failure);
+  if (!failure.empty()) return finish({failure});
   giving_->is_read = records.empty();
   if (giving_->is_read) return feed();
   send(giving_->cargo.to, number, move::Piece{++giving_->sent, 0, std::move(records)});
@@ -131,7 +133,7 @@ void LaneMoves::on_commit(std::uint64_t number, Bytes record) {
   giving_->backlog_bytes += record.size();
   giving_->backlog.push_back(std::move(record));
   if (giving_->backlog_bytes > backlog_most) {
-    return finish("writes arrive faster than " + node(giving_->cargo.to) + " can copy them");
+    return finish({"writes arrive faster than ", giving_->cargo.to, " can copy them"});
   }
   feed();
 }
@@ -170,11 +172,11 @@ void LaneMoves::ask() {
   }
 }
 
-std::string LaneMoves::no_member() const {
-  return node(giving_->cargo.to) + " is no longer a member";
+MoveFailure LaneMoves::no_member() const {
+  return fault_of(giving_->cargo.to, " is no longer a member");
 }
 
-void LaneMoves::finish(const std::string& failure) {
+void LaneMoves::finish(const MoveFailure& failure) {
   const Giving giving = std::move(*giving_);
   giving_.reset();
   failure_ = failure;
@@ -309,7 +311,7 @@ void LaneMoves::receive(MemberNumber from, std::uint64_t number, const Word& wor
       giving_.reset();
       next_at_ = now_ + rest;
     } else if constexpr (std::is_same_v<Word, Refused>) {
-      finish(node(from) + " rejected the lanes: " + word.why);
+      finish(fault_of(from, " rejected the lanes: " + word.why));
     } else if constexpr (std::is_same_v<Word, Stored>) {
       const bool was_full = giving_->sent - giving_->stored >= pieces_open;
       giving_->stored = word.sequence;
@@ -346,7 +348,7 @@ void LaneMoves::on_peers(std::set<MemberNumber> reachable, Instant now) {
     if (taking_ && taking_->cargo.from == lost && !kept_.taken) stop_taking(true);
     if (!giving_ || giving_->step == Step::asking) continue;
     const bool counts = giving_->cargo.to == lost || giving_->step >= Step::holding;
-    if (counts) finish(node(lost) + " became unreachable");
+    if (counts) finish(fault_of(lost, " became unreachable"));
   }
 }
 
@@ -384,8 +386,8 @@ void LaneMoves::on_time(Instant now) {
   if (giving_->step != Step::asking) {
     if (now < giving_->until) return;
     const bool is_held = giving_->step >= Step::holding;
-    return finish(is_held ? "the lane handover timed out"
-                          : node(giving_->cargo.to) + " is not responding");
+    return finish(is_held ? MoveFailure{"the lane handover timed out"}
+                          : fault_of(giving_->cargo.to, " is not responding"));
   }
   if (now >= ask_at_) ask();
   // Who writes the directory is away, and others wait for that.

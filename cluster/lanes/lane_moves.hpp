@@ -27,6 +27,7 @@
 #include <utility>
 
 #include "cluster/lanes/move_actions.hpp"
+#include "cluster/lanes/move_failure.hpp"
 
 namespace naru::cluster {
 
@@ -76,7 +77,8 @@ class LaneMoves {
   std::size_t wanted() const {
     return wanted_.size() + (giving_ ? giving_->cargo.lanes.size() : 0);
   }
-  const std::string& failure() const { return failure_; }  // Of the last move; empty: it went well.
+  std::string failure() const { return failure_.text(); }  // Of the last move; empty: it went well.
+  const MoveFailure& failure_cause() const { return failure_; }
 
  private:
   struct Giving {
@@ -106,8 +108,8 @@ class LaneMoves {
   void hold_all();
   void held_by(MemberNumber member);
   void ask();
-  std::string no_member() const;  // Who was to have them.
-  void finish(const std::string& failure);
+  MoveFailure no_member() const;  // Who was to have them.
+  void finish(const MoveFailure& failure);
   void stop_taking(bool erases);
   void release(MemberNumber holder);
   void keep() { actions_.emplace_back(move::Keep{move::encode_kept(kept_)}); }
@@ -124,7 +126,7 @@ class LaneMoves {
   std::map<MemberNumber, std::pair<std::uint64_t, Instant>> holders_;  // Until then.
   bool is_held_ = false;  // All that was published before is stored.
   Instant now_, next_at_, ask_at_;
-  std::string failure_;
+  MoveFailure failure_;
   std::vector<move::Action> actions_;
 };
 

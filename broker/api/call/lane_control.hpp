@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 #include "broker/replication/placement/replication_status.hpp"
+#include "cluster/lanes/move_failure.hpp"
 
 namespace naru::broker {
 
@@ -17,7 +18,7 @@ struct MovingFacts {
   std::string step = "resting";  // cluster::LaneMoves::Step
   std::size_t waiting = 0;       // Lanes that are to go, those on their way among them.
   std::size_t connections = 0;   // While it is drained: that are still to go.
-  std::string failure;           // Of the last move; empty: it went well.
+  cluster::MoveFailure failure;  // Of the last move; empty: it went well.
   bool draining = false;
   std::uint32_t drain_rate = 0;  // Connections a second; 0: the drain is not paced.
 };

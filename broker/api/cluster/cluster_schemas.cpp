@@ -159,12 +159,14 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::cluster_sche
   {"Move", "The progress of a lane move", R"(
     step!MoveStep
     waiting!int Lanes that have not moved yet
-    failure!str? Why the last lanes did not move)"},
+    failure!str? Why the last lanes did not move
+    explain:str? The failure for people, with the names of members)"},
   {"Drain", "The progress of draining or retiring a node", R"(
     draining!bool Whether it is being drained
     step:MoveStep
     waiting:int Lanes that have not moved yet
     failure:str? What keeps it from finishing
+    explain:str? The failure for people, with the names of members
     catching_up:bool Whether the failure ends once reachable replicas are in sync
     stop_conflicts:[int] Other drained members that must not be stopped at the same time
     rate:int? The limit of its disconnects a second

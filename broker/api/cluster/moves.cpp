@@ -52,11 +52,14 @@ const MemberFacts* find_home(const std::vector<MemberFacts>& members, std::uint1
   return home == members.end() ? nullptr : &*home;
 }
 
-Json moving_json(const MovingFacts& moving) {
+Json moving_json(const MovingFacts& moving, const std::vector<MemberFacts>& members) {
+  const cluster::MoveFailure& failure = moving.failure;
   Json json;
   json["step"] = moving.step;
   json["waiting"] = moving.waiting;
-  json["failure"] = moving.failure.empty() ? Json(nullptr) : Json(moving.failure);
+  json["failure"] = failure.empty() ? Json{} : Json(failure.text());
+  json["explain"] =
+      failure.empty() ? Json{} : Json(failure.text(member_label(members, failure.member)));
   return json;
 }
 
@@ -149,7 +152,9 @@ Answer run_on_node(Call call, Answer (*route)(Call)) {
   co_return own;
 }
 
-Answer own_moves(Call call) { co_return reply(moving_json(call.control->lanes()->moving())); }
+Answer own_moves(Call call) {
+  co_return reply(moving_json(call.control->lanes()->moving(), call.control->members()));
+}
 
 // Returns the other drained members that must not be stopped at the same time as this node.
 std::vector<std::uint16_t> list_stop_conflicts(const ReplicationStatus& status,
@@ -172,7 +177,7 @@ Answer own_drain(Call call) {
   const std::uint64_t spooled = shards.node.spooled;
   auto status = control->replication();
   const std::uint16_t self = own_number(call.control->members());
-  Json body = moving_json(moving);
+  Json body = moving_json(moving, call.control->members());
   if (status) {
     body["catching_up"] = awaits_only_replicas(*status, self);
     body["stop_conflicts"] = list_stop_conflicts(*status, call.control->members());
@@ -184,6 +189,7 @@ Answer own_drain(Call call) {
     body["failure"] = needing == 0 ? "the cluster log would lose its majority without this node"
                                    : std::to_string(needing) +
                                          " lanes would lose their majority without this node";
+    body["explain"] = body["failure"];
   }
   body["draining"] = moving.draining;
   body["rate"] = moving.drain_rate == 0 ? Json{} : Json(moving.drain_rate);

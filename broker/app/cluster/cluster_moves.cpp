@@ -255,7 +255,7 @@ void ClusterMoves::obey(const Change& change, Work work) {
 void ClusterMoves::move(std::vector<std::uint16_t> lanes, std::uint16_t to) {
   const auto change = [count = lanes.size()](MovingFacts& facts) {
     facts.waiting += count;
-    facts.failure.clear();
+    facts.failure = {};
   };
   obey(change, [this, lanes = std::move(lanes), to] {
     refusal_ = moves_.want(lanes, to);
@@ -302,7 +302,7 @@ void ClusterMoves::send_clients_away(std::size_t most) {
 void ClusterMoves::note_facts() {
   const std::lock_guard lock{mutex_};
   if (words_ != 0) return;  // They are ahead of what would be noted.
-  const std::string& failure = refusal_.empty() ? moves_.failure() : refusal_;
+  const auto failure = refusal_.empty() ? moves_.failure_cause() : cluster::MoveFailure{refusal_};
   facts_ = {step_word(moves_.step()), moves_.wanted(), connections_, failure, draining_};
 }
 

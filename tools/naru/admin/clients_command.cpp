@@ -89,12 +89,11 @@ Outcome run_explain(ControlClient& broker, bool json, const ClientsOptions& opti
     if (!options.topic.empty()) answer["receives"] = receives;
     print_json(answer);
   } else {
-    for (const Json& each : told) {
-      // Other sentences quote the client's own text, which may look like the number of a node.
-      const std::string sentence = cell(each);
-      const bool names_node = sentence.starts_with("The client is connected to node ");
-      print((names_node ? broker.members().expand(sentence) : sentence) + "\n");
-    }
+    for (const Json& each : told) print(cell(each) + "\n");
+    // The subscriptions are null if the client's node has not answered.
+    const Json node = known ? find_member(*client, "node") : Json{};
+    if (node.is_number() && find_member(*client, "subscriptions").is_null())
+      print("Its node, " + broker.members().label(node) + ", did not answer.\n");
   }
   return known ? ExitCode::done : ExitCode::not_done;
 }

@@ -21,14 +21,14 @@ struct DrainOptions {
   unsigned rate = 0;  // 0: not given.
 };
 
-std::string left_text(ControlClient& broker, const Json& drain, bool is_overdue) {
+std::string left_text(const Json& drain, bool is_overdue) {
   std::string text = member_cell(drain, "lanes") + " lanes, " + member_cell(drain, "connections") +
                      " clients, " + member_cell(drain, "spooled") + " publishes for other nodes";
   const Json failure = find_member(drain, "failure");
   if (!failure.is_string()) return text;
   if (find_member(drain, "catching_up") == Json(true) && !is_overdue)
     return text + "; waiting for the other replicas";
-  return text + "; blocked: " + broker.members().expand(cell(failure));
+  return text + "; blocked: " + failure_text(drain);
 }
 
 void warn_of_stop_conflicts(ControlClient& broker, const Json& drain) {
@@ -83,7 +83,7 @@ Outcome run_drain(ControlClient& broker, bool json, const DrainOptions& options)
     if (find_member(*drain, "lanes") != lanes || !find_member(*drain, "failure").is_string())
       progress_at = now;
     lanes = find_member(*drain, "lanes");
-    const std::string left = left_text(broker, *drain, now - progress_at > catch_up_patience);
+    const std::string left = left_text(*drain, now - progress_at > catch_up_patience);
     if (!json && left != told) print("remaining: " + left + "\n");
     told = left;
     std::this_thread::sleep_for(look_every);

@@ -68,7 +68,7 @@ Result<Progress> ask_progress(ControlClient& broker, const Json& from) {
     const bool rests = find_member(*moves, "waiting") == Json(0);
     progress.rests = progress.rests && rests;
     if (rests && failure.is_string()) {
-      progress.failure = broker.members().expand("node " + cell(node) + ": " + cell(failure));
+      progress.failure = "node " + broker.members().label(node) + ": " + failure_text(*moves);
     }
   }
   return progress;

@@ -8,7 +8,6 @@
 
 #include <map>
 #include <string>
-#include <string_view>
 
 #include "tools/naru/cli/output.hpp"
 
@@ -16,6 +15,10 @@ namespace naru::tools {
 
 // `node` is an entry of the list of nodes. Returns its name, or its address if it has none.
 std::string name_or_address(const Json& node);
+
+// `progress` is the answer about a lane move or a drain. Returns its failure for people. An earlier
+// release names members only by their numbers.
+std::string failure_text(const Json& progress);
 
 class MemberLabels {
  public:
@@ -26,8 +29,6 @@ class MemberLabels {
   std::string label(const Json& number) const;
   // Returns "4 (node-2), 5 (node-3)".
   std::string list(const Json& numbers) const;
-  // Returns a sentence of the broker with each "node 4" as "node 4 (node-2)".
-  std::string expand(std::string_view sentence) const;
 
  private:
   std::map<std::string, std::string, std::less<>> names_;  // By the digits of the number.
