@@ -127,7 +127,7 @@ constexpr auto rows = std::to_array<RouteRow>({
   {"GET", "v1/drain", get_drain, Role::viewer,
    {"getDrain", "Show the progress of draining a node", "Drain"}, "node"},
   {"POST", "v1/drain", begin_drain, Role::operate,
-   {"startDrain", "Start draining a node", "Drain", "", "202"}, "node rate",
+   {"startDrain", "Start draining a node", "Drain", "", "202"}, "node rate force",
    {.feature = needs_of_drain, .effect = Effect::one_node}},
   {"DELETE", "v1/drain", end_drain, Role::operate,
    {"cancelDrain", "Cancel draining a node", "Drain", "", "202"}, "node",

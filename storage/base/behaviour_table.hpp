@@ -43,6 +43,7 @@ enum class Difference : std::uint8_t {
   free_bytes_count,          // The default disk thresholds also consider the free bytes.
   tls_files_watched,         // A changed certificate, key, CA or CRL is loaded without a reload.
   erasure_needs_all,         // An erasure without a range is refused unless it has all=true.
+  drain_counts_drained,  // A drain is not safe while a majority needs it or another drained node.
 };
 
 struct DifferenceRow {
@@ -77,6 +78,7 @@ inline constexpr auto behaviour_table = [] {
       {Difference::free_bytes_count, release_0_5, newest_behaviour},
       {Difference::tls_files_watched, release_0_5, newest_behaviour},
       {Difference::erasure_needs_all, release_0_5, newest_behaviour},
+      {Difference::drain_counts_drained, release_0_5, newest_behaviour},
   });
 }();
 

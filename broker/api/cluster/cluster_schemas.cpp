@@ -169,6 +169,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::cluster_sche
     explain:str? The failure for people, with the names of members
     catching_up:bool Whether the failure ends once reachable replicas are in sync
     stop_conflicts:[int] Other drained members that must not be stopped at the same time
+    handed_over:bool Whether it has no clients, and no lane that another node could lead
     rate:int? The limit of its disconnects a second
     lanes:int Lanes that it still leads
     connections:int Clients that are still connected

@@ -156,14 +156,6 @@ Answer own_moves(Call call) {
   co_return reply(moving_json(call.control->lanes()->moving(), call.control->members()));
 }
 
-// Returns the other drained members that must not be stopped at the same time as this node.
-std::vector<std::uint16_t> list_stop_conflicts(const ReplicationStatus& status,
-                                               const std::vector<MemberFacts>& members) {
-  std::vector<std::uint16_t> needed = needed_drained_members(status, members);
-  if (std::erase(needed, own_number(members)) == 0) needed.clear();
-  return needed;
-}
-
 // GET /v1/drain: what is still on this node. `safe`: nothing is, and it can be stopped for good.
 Answer own_drain(Call call) {
   LaneControl* const control = call.control->lanes();
@@ -175,21 +167,20 @@ Answer own_drain(Call call) {
   auto scraping = scrape_shards(call.control);
   const Scrape shards = co_await std::move(scraping);
   const std::uint64_t spooled = shards.node.spooled;
-  auto status = control->replication();
-  const std::uint16_t self = own_number(call.control->members());
-  Json body = moving_json(moving, call.control->members());
-  if (status) {
-    body["catching_up"] = awaits_only_replicas(*status, self);
-    body["stop_conflicts"] = list_stop_conflicts(*status, call.control->members());
+  const std::vector<MemberFacts> members = call.control->members();
+  Json body = moving_json(moving, members);
+  std::optional<StopObstacle> obstacle;
+  if (const auto status = control->replication()) {
+    const std::uint16_t self = own_number(members);
+    obstacle = find_stop_obstacle(*status, members, self, call.control->behaviour());
+    body["catching_up"] = obstacle && obstacle->is_catching_up;
+    body["stop_conflicts"] = list_stop_conflicts(*status, members, self);
+    body["handed_over"] =
+        moving.draining && moving.connections == 0 && !can_hand_over_lane(*status, self);
   }
-  const bool is_needed = status && groups_needing(*status, self) != 0;
-  if (is_needed) {
-    status->groups.resize(cluster::lane_count);  // The last group is the cluster log.
-    const std::size_t needing = groups_needing(*status, self);
-    body["failure"] = needing == 0 ? "the cluster log would lose its majority without this node"
-                                   : std::to_string(needing) +
-                                         " lanes would lose their majority without this node";
-    body["explain"] = body["failure"];
+  if (obstacle) {
+    body["failure"] = obstacle->failure;
+    body["explain"] = obstacle->explanation;
   }
   body["draining"] = moving.draining;
   body["rate"] = moving.drain_rate == 0 ? Json{} : Json(moving.drain_rate);
@@ -197,7 +188,7 @@ Answer own_drain(Call call) {
   body["connections"] = moving.connections;
   body["spooled"] = spooled;  // Of its clients, for nodes that are away.
   body["safe"] =
-      moving.draining && lanes == 0 && moving.connections == 0 && spooled == 0 && !is_needed;
+      moving.draining && lanes == 0 && moving.connections == 0 && spooled == 0 && !obstacle;
   co_return reply(body);
 }
 
@@ -212,10 +203,17 @@ Answer begin_own_drain(Call call) {
         "a drain cannot keep a rate in an unreplicated cluster, where clients are "
         "disconnected when their lane moves; omit the rate, or run naru cluster upgrade");
   }
+  const auto force = flag_parameter(call.request.query, "force");
+  if (!force) co_return refuse(force.error());
+  if (*force && !control->replication()) {
+    co_return refuse(409,
+                     "a drain cannot be forced in an unreplicated cluster; to stop the whole "
+                     "cluster, stop its nodes without a drain");
+  }
   const std::vector<MemberFacts> members = call.control->members();
   const bool has_heir = std::ranges::any_of(
       members, [](const MemberFacts& member) { return member.linked && member.state != "self"; });
-  if (!has_heir)
+  if (!has_heir && !*force)
     co_return refuse(409, "no other node is available to take over this node's lanes and clients");
   if (*rate != 0) control->pace_drain(static_cast<std::uint32_t>(*rate));
   control->drain(true);

@@ -18,6 +18,7 @@ constexpr std::chrono::seconds catch_up_patience{5};
 
 struct DrainOptions {
   bool undo = false;
+  bool force = false;
   unsigned rate = 0;  // 0: not given.
 };
 
@@ -53,18 +54,24 @@ Outcome run_undo(ControlClient& broker) {
   return ExitCode::done;
 }
 
+Result<Json> begin_drain(ControlClient& broker, const DrainOptions& options) {
+  std::string query;
+  if (options.rate != 0 || options.force) {
+    const auto drain = broker.get("/v1/drain");
+    if (!drain) return drain.error();
+    if (options.rate != 0 && !drain->contains("rate"))
+      return Error{Errc::refused, "this broker's release would ignore --rate; omit the option"};
+    if (options.force && !drain->contains("explain"))
+      return Error{Errc::refused, "this broker's release would ignore --force; omit the option"};
+  }
+  if (options.rate != 0) query = "?rate=" + std::to_string(options.rate);
+  if (options.force) query += query.empty() ? "?force=true" : "&force=true";
+  return broker.call({.method = "POST", .path = "/v1/drain" + query});
+}
+
 Outcome run_drain(ControlClient& broker, bool json, const DrainOptions& options) {
   if (options.undo) return run_undo(broker);
-  std::string path = "/v1/drain";
-  if (options.rate != 0) {
-    const auto drain = broker.get(path);
-    if (!drain) return drain.error();
-    if (!drain->contains("rate"))
-      return Error{Errc::refused, "this broker's release would ignore --rate; omit the option"};
-    path += "?rate=" + std::to_string(options.rate);
-  }
-  const auto begun = broker.call({.method = "POST", .path = path});
-  if (!begun) return begun.error();
+  if (const auto begun = begin_drain(broker, options); !begun) return begun.error();
   std::string told;
   Json lanes;
   auto progress_at = std::chrono::steady_clock::now();
@@ -77,6 +84,10 @@ Outcome run_drain(ControlClient& broker, bool json, const DrainOptions& options)
     if (find_member(*drain, "safe") == Json(true)) {
       warn_of_stop_conflicts(broker, *drain);
       print_answer(*drain, json, "safe to stop\n");
+      return ExitCode::done;
+    }
+    if (options.force && find_member(*drain, "handed_over") == Json(true)) {
+      print_answer(*drain, json, "ready for a stop of the whole cluster\n");
       return ExitCode::done;
     }
     const auto now = std::chrono::steady_clock::now();
@@ -106,9 +117,14 @@ void add_drain_command(CLI::App& app, Invocation& invocation) {
        "asks connected clients to use another server. The command prints 'safe to stop' when "
        "done.\n"
        "If you interrupt it, the drain continues. If the node restarts, run it again to "
-       "finish.\n"});
+       "finish.\n"
+       "With behaviour 0.5, it waits while stopping all drained nodes would cost a majority.\n"});
   CLI::Option* const undo = command.add_flag("--undo", options->undo, "Accept clients again");
   add_rate_option(command, options->rate, "Disconnect at most this many clients a second")
+      ->excludes(undo);
+  command
+      .add_flag("--force", options->force,
+                "Do not wait for a majority; for a stop of the whole cluster")
       ->excludes(undo);
 }
 
