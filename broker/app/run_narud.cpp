@@ -13,6 +13,7 @@
 #include "broker/app/cluster/cluster_file.hpp"
 #include "broker/app/code_pages.hpp"
 #include "broker/app/command_line.hpp"
+#include "broker/app/invariant_log.hpp"
 #include "broker/app/node/node.hpp"
 #include "broker/app/pid_file.hpp"
 #include "broker/app/service_socket.hpp"
@@ -220,6 +221,7 @@ int run_narud(int argc, char** argv, const Variation& variation) {
     say(Severity::error, "narud: " + place + opened.error().text);
     return 2;
   }
+  set_invariant_handler(log_broken_invariant);
   raise_descriptor_limit();
   const ServiceSocket service{ServiceSocket::path_from_environment(),
                               ServiceSocket::watchdog_from_environment()};

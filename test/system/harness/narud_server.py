@@ -8,10 +8,12 @@ import itertools
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import socket
 import subprocess
+import sys
 import tempfile
 import time
 
@@ -222,12 +224,14 @@ class Server:
             raise AssertionError(f"narud ended with {self.process.returncode}:\n{self.log()}")
 
     def close(self):
-        """The end of a test: a broker that crashed or cannot end cleanly fails it."""
+        """The end of a test: a crash, a broken invariant or an unclean end fails it."""
         try:
             self.check_alive()
             if self.running():
                 code = self.terminate()
                 assert code == 0, f"narud ended with {code} on SIGTERM:\n{self.log()}"
+            broken = re.findall(r".* error invariant_broken .*", self.log(sys.maxsize))
+            assert not broken, broken
         finally:
             self._kill_group()
             self.last_log = self.log()
