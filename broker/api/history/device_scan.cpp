@@ -2,6 +2,7 @@
 #include "broker/api/history/device_scan.hpp"
 
 #include "broker/api/call/ask.hpp"
+#include "broker/net/http/request_clock.hpp"
 #include "broker/rules/stream_note.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "storage/base/byte_reader.hpp"
@@ -34,7 +35,7 @@ bool retains_earlier_record(const storage::KvStore& store, const DeviceScan& sca
 Result<ScanProgress> scan_device_step(const storage::KvStore& store, const DeviceScan& scan,
                                       const DeviceRecordVisitor& visit) {
   using End = ScanProgress::End;
-  const auto deadline = std::chrono::steady_clock::now() + Millis{5};
+  const auto deadline = RequestClock::of_thread().now() + Millis{5};
   const LaneId lane = cluster::lane_of(scan.device);
   const std::uint64_t first =
       std::max(scan.first, scan.next != 0 ? scan.next : scan.start.find(store, scan.stream));
@@ -52,7 +53,7 @@ Result<ScanProgress> scan_device_step(const storage::KvStore& store, const Devic
     if (is_wanted && row.sequence == 1) may_be_trimmed = false;  // The device's very first record.
     if (is_wanted && !visit(row, message))
       return ScanProgress{End::stopped, offset, may_be_trimmed};
-    if (std::chrono::steady_clock::now() >= deadline)
+    if (RequestClock::of_thread().now() >= deadline)
       return ScanProgress{End::timed_out, offset + 1, may_be_trimmed};
   }
   if (const auto status = rows->status(); !status) return status.error();

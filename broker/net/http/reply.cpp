@@ -1,9 +1,5 @@
 #include "broker/net/http/reply.hpp"
 
-#include <boost/asio/as_tuple.hpp>
-#include <boost/asio/steady_timer.hpp>
-#include <boost/asio/this_coro.hpp>
-#include <boost/asio/use_awaitable.hpp>
 #include <nlohmann/json.hpp>
 
 namespace naru::broker {
@@ -73,10 +69,7 @@ Result<bool> flag_parameter(const Query& query, BytesView name) {
 }
 
 awaitable<void> Patience::pause(unsigned moments) {
-  auto executor = co_await boost::asio::this_coro::executor;
-  boost::asio::steady_timer timer{executor, moments * moment};
-  auto woken = co_await timer.async_wait(boost::asio::as_tuple(boost::asio::use_awaitable));
-  static_cast<void>(woken);
+  return RequestClock::of_thread().sleep(moments * moment);
 }
 
 }  // namespace naru::broker

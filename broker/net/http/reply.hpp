@@ -12,6 +12,7 @@
 
 #include "broker/net/http/http_message.hpp"
 #include "broker/net/http/json_text.hpp"
+#include "broker/net/http/request_clock.hpp"
 #include "broker/text/parse_number.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/result.hpp"
@@ -39,18 +40,18 @@ Result<bool> flag_parameter(const Query& query, BytesView name);
 class Patience {
  public:
   Patience(std::function<bool()> is_abandoned, std::uint64_t seconds)
-      : until_(std::chrono::steady_clock::now() + std::chrono::seconds{seconds}),
+      : until_(RequestClock::of_thread().now() + Seconds{seconds}),
         abandoned_(std::move(is_abandoned)) {}
   Patience(const HttpRequest& request, std::uint64_t seconds)
       : Patience(request.abandoned, seconds) {}
 
   bool abandoned() const { return abandoned_(); }
-  bool over() const { return abandoned_() || std::chrono::steady_clock::now() >= until_; }
+  bool over() const { return abandoned_() || RequestClock::of_thread().now() >= until_; }
   // A moment has 20 ms.
   static awaitable<void> pause(unsigned moments = 1);
 
  private:
-  std::chrono::steady_clock::time_point until_;
+  Instant until_;
   std::function<bool()> abandoned_;
 };
 
