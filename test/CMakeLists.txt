@@ -2,8 +2,15 @@ if(CMAKE_SIZEOF_VOID_P EQUAL 4)
   add_compile_options(-Wno-conversion)  # What tests count in 64 bits and index with is small.
 endif()
 
+# A fleet for weeks, with the real routes of the API.
+file(GLOB FLEET_SOURCES CONFIGURE_DEPENDS sim/fleet/*.cpp)
+add_library(naru_fleet_simulation STATIC ${FLEET_SOURCES})
+target_link_libraries(naru_fleet_simulation PUBLIC naru_simulation broker_api)
+precompiled_header(fleet ${ASIO_HEADERS} <nlohmann/json.hpp> <broker/shard/shard_core.hpp>)
+compile_cold(naru_fleet_simulation fleet)
+
 add_executable(naru_sim sim/sim_main.cpp)
-target_link_libraries(naru_sim PRIVATE naru_simulation)
+target_link_libraries(naru_sim PRIVATE naru_fleet_simulation)
 target_precompile_headers(naru_sim REUSE_FROM pch_standard)
 add_test(NAME sim COMMAND naru_sim --seeds 2)
 

@@ -5,6 +5,8 @@
 //
 //   naru_sim [--cluster | --replicated | --operator] [--seed N [--verbose]] [--seeds N [--from M]]
 //            [--steps N] [--twice] [--long] [--disk-never-full]
+//   naru_sim --fleet [--seed N [--verbose]] [--seeds N [--from M]] [--days N] [--minutes N]
+//            [--with FEATURE]... [--without FEATURE]...
 //   naru_sim --plant NAME [--seeds N]     the broker has a fault on purpose
 //   naru_sim --plants                     the names of those there are
 //   naru_sim --detect NODES [--seeds N]   milliseconds until all others miss one that has died
@@ -17,12 +19,16 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <iterator>
 #include <map>
+#include <sstream>
 #include <string>
 #include <string_view>
 
 #include "broker/session/context/planted_fault.hpp"
+#include "storage/base/log.hpp"
 #include "test/sim/cluster_simulation.hpp"
+#include "test/sim/fleet/simulate_fleet.hpp"
 #include "test/sim/member_sim.hpp"
 #include "test/sim/operator_simulation.hpp"
 
@@ -76,17 +82,50 @@ constexpr auto plants = std::to_array<Plant>({
     {"forget_downtime", forget_downtime, true, true, true},
 });
 
+// A fault for --fleet, and the features that it needs, with spaces between them.
+struct FleetPlant {
+  std::string_view name;
+  broker::PlantedFault fault;
+  std::string_view with, without = "cluster";
+};
+const std::vector<FleetPlant> fleet_plants{};
+
 struct Arguments {
   std::uint64_t from = 1;
   std::uint64_t seeds = 300;
   bool twice = false;
   bool cluster = false;
   bool has_operator = false;
+  bool is_fleet = false;
+  std::uint64_t minutes = 0;  // If it is set, no seed starts after this much real time.
   bool list_plants = false;
   std::size_t detect = 0;  // In a cluster of so many.
   std::string plant;       // Empty: none.
   SimOptions sim;
 };
+
+std::set<std::string> words_of(std::string_view text) {
+  std::istringstream words{std::string{text}};
+  return {std::istream_iterator<std::string>{words}, {}};
+}
+
+bool choose_plant(Arguments& arguments) {
+  const auto of_fleet = std::ranges::find(fleet_plants, arguments.plant, &FleetPlant::name);
+  if (of_fleet != fleet_plants.end()) {
+    arguments.is_fleet = true;
+    arguments.sim.planted = of_fleet->fault;
+    arguments.sim.with = words_of(of_fleet->with);
+    arguments.sim.without = words_of(of_fleet->without);
+    return true;
+  }
+  const auto plant = std::ranges::find(plants, arguments.plant, &Plant::name);
+  if (plant == plants.end()) return false;
+  arguments.sim.planted = plant->fault;
+  arguments.cluster = plant->cluster;
+  arguments.has_operator = plant->has_operator;
+  arguments.sim.is_replicated = plant->is_replicated;
+  return true;
+}
 
 bool parse(int argc, char** argv, Arguments& arguments) {
   for (int i = 1; i < argc; ++i) {
@@ -118,12 +157,17 @@ bool parse(int argc, char** argv, Arguments& arguments) {
       arguments.sim.steps = number();
     } else if (word == "--plant" && has_value) {
       arguments.plant = argv[++i];
-      const auto plant = std::ranges::find(plants, arguments.plant, &Plant::name);
-      if (plant == plants.end()) return false;
-      arguments.sim.planted = plant->fault;
-      arguments.cluster = plant->cluster;
-      arguments.has_operator = plant->has_operator;
-      arguments.sim.is_replicated = plant->is_replicated;
+      if (!choose_plant(arguments)) return false;
+    } else if (word == "--fleet") {
+      arguments.is_fleet = true;
+    } else if (word == "--days" && has_value) {
+      arguments.sim.days = number();
+    } else if (word == "--minutes" && has_value) {
+      arguments.minutes = number();
+    } else if (word == "--with" && has_value) {
+      arguments.sim.with.insert(argv[++i]);
+    } else if (word == "--without" && has_value) {
+      arguments.sim.without.insert(argv[++i]);
     } else if (word == "--detect" && has_value) {
       arguments.detect = std::max<std::size_t>(2, number());
     } else if (word == "--plants") {
@@ -140,13 +184,33 @@ class Series {
   explicit Series(const Arguments& arguments) : arguments_(arguments) {}
 
   int run() {
-    const auto begin = std::chrono::steady_clock::now();
+    const Instant begin = SystemClock{}.now();
+    const std::chrono::minutes limit{arguments_.minutes};
     for (std::uint64_t i = 0; i < arguments_.seeds; ++i) {
       run_seed(arguments_.from + i);
       if (!arguments_.plant.empty() && !failed_.empty()) return judge_plant();
+      if (arguments_.minutes != 0 && SystemClock{}.now() - begin >= limit) break;
     }
     if (!arguments_.plant.empty()) return judge_plant();
-    const auto took = std::chrono::duration_cast<Seconds>(std::chrono::steady_clock::now() - begin);
+    const Duration took = SystemClock{}.now() - begin;
+    arguments_.is_fleet ? print_fleet_totals(took) : print_totals(took);
+    for (const std::uint64_t seed : failed_) {
+      std::printf("failed: --seed %llu\n", static_cast<unsigned long long>(seed));
+    }
+    std::printf("%zu passed, %zu failed\n", done_ - failed_.size(), failed_.size());
+    return failed_.empty() ? 0 : 1;
+  }
+
+ private:
+  void print_fleet_totals(Duration took) {
+    for (const auto& [what, number] : total_.counts)
+      std::printf("%12llu %s\n", static_cast<unsigned long long>(number), what.c_str());
+    const double seconds = std::chrono::duration<double>(took).count();
+    std::printf("%zu steps in %.0f s; %.1f days a second\n", total_.steps, seconds,
+                static_cast<double>(total_.counts["days"]) / seconds);
+  }
+
+  void print_totals(Duration took) const {
     std::printf(
         "%zu steps, %zu messages sent, %zu acknowledged, %zu unknown, %zu received,\n"
         "%zu repeated; %zu crashes, %zu power losses, %zu full disks, %zu hop resets,\n"
@@ -155,7 +219,7 @@ class Series {
         total_.steps, total_.summary.sent, total_.summary.acked, total_.summary.unknown,
         total_.summary.received, total_.summary.duplicates, total_.crashes, total_.power_losses,
         total_.full_disks, total_.hop_resets, total_.journal_drops, total_.commands,
-        total_.commands_succeeded, total_.shared, static_cast<long long>(took.count()));
+        total_.commands_succeeded, total_.shared, static_cast<long long>(took / Seconds{1}));
     if (const SimResult::Replication& all = total_.replication; arguments_.sim.is_replicated) {
       std::printf(
           "%zu leader changes, %zu upgrades, %zu wipes, %zu restores, %zu joins, %zu drains,\n"
@@ -163,16 +227,10 @@ class Series {
           all.leader_changes, all.upgrades, all.wipes, all.restores, all.joins, all.drains,
           all.disk_stalls, all.slow_disks, all.clock_jumps);
     }
-    for (const std::uint64_t seed : failed_) {
-      std::printf("failed: --seed %llu\n", static_cast<unsigned long long>(seed));
-    }
-    std::printf("%llu passed, %zu failed\n",
-                static_cast<unsigned long long>(arguments_.seeds - failed_.size()), failed_.size());
-    return failed_.empty() ? 0 : 1;
   }
 
- private:
   SimResult run_once(const SimOptions& options) const {
+    if (arguments_.is_fleet) return simulate_fleet(options);
     if (arguments_.has_operator) return OperatorSimulation{options}.run();
     return arguments_.cluster ? ClusterSimulation{options}.run() : Simulation{options}.run();
   }
@@ -193,10 +251,7 @@ class Series {
       for (const std::string& why : result.failures) std::printf("  %s\n", why.c_str());
     }
     add(result);
-    if (++done_ % 50 == 0) {
-      std::printf("%zu seeds, %zu messages acknowledged, %zu failed\n", done_, total_.summary.acked,
-                  failed_.size());
-    }
+    if (++done_ % 50 == 0) std::printf("%zu seeds, %zu failed\n", done_, failed_.size());
     std::fflush(stdout);
   }
 
@@ -208,6 +263,7 @@ class Series {
 
   void add(const SimResult& result) {
     total_.steps += result.steps;
+    for (const auto& [what, number] : result.counts) total_.counts[what] += number;
     total_.crashes += result.crashes;
     total_.power_losses += result.power_losses;
     total_.full_disks += result.full_disks;
@@ -261,18 +317,20 @@ int main(int argc, char** argv) {
   naru::test::Arguments arguments;
   if (!naru::test::parse(argc, argv, arguments)) {
     std::fprintf(stderr,
-                 "usage: %s [--cluster | --replicated | --operator] [--seed N [--verbose]] "
-                 "[--seeds N [--from "
-                 "M]] [--steps N] "
-                 "[--twice]\n"
-                 "       [--long] [--disk-never-full] [--plant NAME] [--plants] [--detect NODES]\n",
+                 "usage: %s [--cluster | --replicated | --operator | --fleet]\n"
+                 "       [--seed N [--verbose]] [--seeds N [--from M]] [--minutes N] [--twice]\n"
+                 "       [--steps N] [--long] [--disk-never-full]\n"
+                 "       [--days N] [--with FEATURE]... [--without FEATURE]...\n"
+                 "       [--plant NAME] [--plants] [--detect NODES]\n",
                  argv[0]);
     return 2;
   }
   if (arguments.list_plants) {
     for (const auto& plant : naru::test::plants) std::printf("%s\n", plant.name.data());
+    for (const auto& plant : naru::test::fleet_plants) std::printf("%s\n", plant.name.data());
     return 0;
   }
+  if (!arguments.sim.verbose) naru::set_log_level(naru::Severity::off);
   if (arguments.detect != 0) return naru::test::print_detection(arguments), 0;
   return naru::test::Series{arguments}.run();
 }

@@ -62,7 +62,7 @@ WallMillis SimNode::wall(Instant local) const {
 
 WallMillis SimNode::system_wall(Instant local) const {
   const Instant since_start{local.since_start - options_.clock.ahead};
-  return wall_now(since_start) + static_cast<WallMillis>(options_.clock.wall_ahead);
+  return wall_now(since_start) + skipped() + static_cast<WallMillis>(options_.clock.wall_ahead);
 }
 
 void SimNode::trust_routes(Instant until) {
@@ -149,7 +149,11 @@ void SimNode::start(Instant at) {
   recover_lanes(node->node, now);
   const std::size_t sources = options_.shards + (options_.file != nullptr ? 1u : 0u);
   committer_.emplace(disk_, recovered_.next_journal_number, sources, rng_.fork());
-  if (replication_) replication_->start(disk_, options_.file->directory);
+  if (replication_) {
+    replica_reader_ =
+        std::make_unique<ReplicaReader>(disk_, replication_->recovery().context.tails);
+    replication_->start(disk_, options_.file->directory);
+  }
   if (options_.file != nullptr && !replication_) make_moves(node->node, node->incarnation);
   for (const auto& shard : shards_) {
     shard->begin_turn(now, own_store(now), wall(now));

@@ -67,6 +67,15 @@ class SimNode final : private broker::LivenessHost {
   // It keeps the entries of the publishes in `unanswered`, unless the horizon tracks their origin.
   std::size_t drop_journal(const std::set<MessageId>& unanswered = {});
   bool idle() const;
+  // The shard runs the work at the start of its next turn.
+  void post(std::uint16_t shard, std::function<void(broker::ShardCore&)> work) {
+    boxes_[shard].posted.push_back(std::move(work));
+  }
+  void skip(Millis time) { options_.clock.skipped += time; }  // See SimClock::skipped.
+  // Returns the store as readers of streams must see it.
+  const storage::KvStore& reader() const {
+    return replica_reader_ ? *replica_reader_ : static_cast<const storage::KvStore&>(disk_);
+  }
 
   // ---- other nodes, as NodeCluster has them ----
   static cluster::NodeId id_of(broker::MemberNumber member);
@@ -163,8 +172,9 @@ class SimNode final : private broker::LivenessHost {
   WallMillis wall(Instant local) const;
   WallMillis system_wall(Instant local) const;
   StoreMillis own_store(Instant local) const {
-    return store_now(local) + (peers_.clock ? peers_.clock->missed() : 0);
+    return store_now(local) + skipped() + (peers_.clock ? peers_.clock->missed() : 0);
   }
+  StoreMillis skipped() const { return static_cast<StoreMillis>(options_.clock.skipped.count()); }
   broker::ClockReading read_clocks() const { return {now_, system_wall(now_), store_now(now_)}; }
   void send_probe(broker::MemberNumber peer, const Bytes& probe);
   std::function<StoreMillis(WallMillis)> store_time_of(Instant now) const;
@@ -213,6 +223,7 @@ class SimNode final : private broker::LivenessHost {
   std::optional<ModelCommitter> committer_;
   std::unique_ptr<SimMoves> moves_;
   std::unique_ptr<SimReplication> replication_;
+  std::unique_ptr<storage::KvStore> replica_reader_;
   broker::Recovered recovered_;
   struct Counts {
     std::uint64_t connections = 0, turns = 0;

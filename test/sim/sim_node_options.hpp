@@ -20,6 +20,7 @@ struct SimClock {
   Duration ahead{0};            // Of what counts since the machine's start. Not less than 0.
   std::int64_t drift = 0;       // Millionths.
   std::int64_t wall_ahead = 0;  // Milliseconds.
+  Millis skipped{0};            // Store time and wall time have jumped over this much idle time.
 
   Instant local(Instant now) const {
     const std::int64_t passed = now.since_start.count();

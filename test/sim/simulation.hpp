@@ -7,7 +7,9 @@
 // Sans-IO. Lives on one thread; a value that runs once. Bounded by its steps.
 #pragma once
 
+#include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,6 +32,9 @@ struct SimOptions {
   bool is_scripted = false;    // A replicated cluster has no random faults.
   bool disk_may_fill = true;
   bool verbose = false;
+  // Of a fleet: how long it has faults (0: the seed says), and the features that it has or lacks.
+  std::uint64_t days = 0;
+  std::set<std::string> with{}, without{};
   broker::PlantedFault planted = broker::PlantedFault::none;
 };
 
@@ -41,6 +46,7 @@ struct SimResult {
   std::size_t commands = 0, commands_succeeded = 0;
   std::size_t shared = 0;  // Messages that members of groups got.
   std::size_t steps = 0;
+  std::map<std::string, std::uint64_t> counts;  // What has happened in a fleet.
   struct Replication {
     std::size_t leader_changes = 0, wipes = 0, restores = 0, joins = 0, drains = 0, upgrades = 0;
     std::size_t disk_stalls = 0, slow_disks = 0, clock_jumps = 0;

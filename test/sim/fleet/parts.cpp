@@ -1,0 +1,14 @@
+// test/sim/fleet/parts.cpp
+#include "test/sim/fleet/parts.hpp"
+
+namespace naru::test {
+
+// A part sees what those before it have configured, and is checked after them.
+std::vector<std::unique_ptr<Part>> make_parts(World& world) {
+  std::vector<std::unique_ptr<Part>> parts;
+  parts.push_back(make_machine_faults(world));
+  std::erase(parts, nullptr);
+  return parts;
+}
+
+}  // namespace naru::test

@@ -1,0 +1,12 @@
+// test/sim/fleet/parts.hpp
+//
+// The makers of all parts. Each returns null if the world's seed does not choose its part.
+#pragma once
+
+#include "test/sim/fleet/world.hpp"
+
+namespace naru::test {
+
+std::unique_ptr<Part> make_machine_faults(World& world);
+
+}  // namespace naru::test
