@@ -34,7 +34,7 @@ class Authorizer {
   void choose_permissions(Connection& c);
 
   // Returns true if the ACLs allow the action. Counts and logs a denial.
-  bool acls_allow(const Connection& c, Action action, BytesView topic) {
+  [[gnu::always_inline]] bool acls_allow(const Connection& c, Action action, BytesView topic) {
     const FleetSettings& fleet = context_.settings.fleet;
     const bool has_private_topics = fleet.aws_iot || fleet.credentials || fleet.command_grants;
     return (!c.access.has_acl() && !has_private_topics) || check(c, action, topic);

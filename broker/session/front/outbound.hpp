@@ -56,7 +56,7 @@ class Outbound {
   void on(hop::RetainedRest& rest);
 
  private:
-  bool may_receive(const Connection& c, BytesView topic) {
+  [[gnu::always_inline]] bool may_receive(const Connection& c, BytesView topic) {
     return is_visible(c.peer, topic) && authorizer_.acls_allow(c, Denial::Kind::deliver, topic);
   }
   bool is_output_full(const Connection& c) const {

@@ -26,7 +26,7 @@ class SendWindow {
  public:
   // REQUIRES: nothing was offered yet.
   void set_limits(const WindowLimits& limits) { limits_ = limits; }
-  bool has_room() const {
+  [[gnu::always_inline]] bool has_room() const {
     if (!open_.is_allocated()) return limits_.messages != 0;
     return open_->in_flight.has_room() && open_->entries.size() < span_max;
   }
@@ -36,7 +36,7 @@ class SendWindow {
   }
 
   // REQUIRES: has_room(). Ids ascend and start again at 1 behind 65535.
-  mqtt::PacketId offer(mqtt::Qos qos, std::size_t bytes = 0) {
+  [[gnu::always_inline]] mqtt::PacketId offer(mqtt::Qos qos, std::size_t bytes = 0) {
     NARU_CHECK(has_room());
     if (!open_.is_allocated()) open_.edit().in_flight = InFlight{limits_};
     Open& open = open_.edit();
@@ -68,7 +68,7 @@ class SendWindow {
  private:
   // As mqtt::PacketType numbers them.
   enum class Awaits : std::uint8_t { puback = 4, pubrec = 5, pubcomp = 7, nothing = 0xff };
-  static constexpr std::size_t span_max = 32'768;
+  static constexpr std::size_t span_max = 32'768, id_count = 65'535;
   struct Entry {
     std::uint32_t bytes;
     Awaits awaits;
@@ -79,12 +79,14 @@ class SendWindow {
     std::uint16_t first = 0;
   };
 
+  // Returns `number % id_count` without a division. REQUIRES: number < 2 * id_count.
+  static std::size_t wrap(std::size_t number) {
+    return number < id_count ? number : number - id_count;
+  }
   mqtt::PacketId id_at(std::size_t place) const {
-    return static_cast<mqtt::PacketId>((open_->first + place) % 65'535 + 1);
+    return static_cast<mqtt::PacketId>(wrap(open_->first + place) + 1);
   }
-  std::size_t place_of(mqtt::PacketId id) const {
-    return (id - 1u + 65'535u - open_->first) % 65'535;
-  }
+  std::size_t place_of(mqtt::PacketId id) const { return wrap(id_count - 1 + id - open_->first); }
   Entry* find(mqtt::PacketId id) {
     const std::size_t place = place_of(id);
     return id != 0 && place < open_->entries.size() ? &open_.edit().entries[place] : nullptr;
@@ -97,7 +99,7 @@ class SendWindow {
     open.in_flight.remove(awaited == Awaits::puback ? 1 : 2, entry->bytes);
     while (!open.entries.empty() && open.entries.front().awaits == Awaits::nothing) {
       open.entries.pop_front();
-      open.first = static_cast<std::uint16_t>((open.first + 1) % 65'535);
+      open.first = static_cast<std::uint16_t>(wrap(open.first + 1u));
     }
     return true;
   }
