@@ -18,7 +18,7 @@ import threading
 import time
 
 from certificates import Authority
-from narud_server import ROOT, STOP_SECONDS, wait_until
+from narud_server import ROOT, STOP_SECONDS, freeze, wait_until
 from ports import free_port
 
 JARS = pathlib.Path(os.environ.get("NARU_KAFKA", ROOT / "build" / "kafka"))
@@ -214,7 +214,7 @@ class Kafka:
             self.process.wait(STOP_SECONDS)
 
     def hang(self):
-        self.process.send_signal(signal.SIGSTOP)
+        freeze(self.process.pid)
 
     def go_on(self):
         self.wire.heal()

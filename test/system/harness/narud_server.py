@@ -3,6 +3,7 @@
 A Server can be ended in every way (SIGTERM, kill -9) and started again on the same data. Its
 port is the one the system gave, read from the port file; its log stays for the report.
 """
+import contextlib
 import http.client
 import itertools
 import json
@@ -89,6 +90,20 @@ def wait_until(condition, deadline=10.0, what="the condition"):
 def let_pass(seconds):
     """For time that is part of the protocol: an expiry, a keep-alive, a delay."""
     time.sleep(seconds)
+
+
+def freeze(pid):
+    """Sends SIGSTOP and waits for its effect. Until one thread has taken the signal, the others
+    can still answer a request. A thread that waits for the disk stops as soon as it returns."""
+    def is_stopped():
+        states = set()
+        for task in pathlib.Path(f"/proc/{pid}/task").iterdir():
+            with contextlib.suppress(OSError):  # The thread has ended.
+                states.add((task / "stat").read_text().rpartition(") ")[2][:1].upper())
+        return "T" in states and not states & set("RS")
+
+    os.kill(pid, signal.SIGSTOP)
+    wait_until(is_stopped, STOP_SECONDS, "the stop of all threads")
 
 
 class UnixConnection(http.client.HTTPConnection):
@@ -191,7 +206,10 @@ class Server:
 
     def send_signal(self, number):
         assert self.running(), f"narud is not running:\n{self.log()}"
-        self.process.send_signal(number)
+        if number == signal.SIGSTOP:
+            freeze(self.process.pid)
+        else:
+            self.process.send_signal(number)
 
     def kill9(self):
         self.expected_to_run = False
@@ -228,6 +246,7 @@ class Server:
         try:
             self.check_alive()
             if self.running():
+                self.process.send_signal(signal.SIGCONT)  # A failed test can leave it frozen.
                 code = self.terminate()
                 assert code == 0, f"narud ended with {code} on SIGTERM:\n{self.log()}"
             broken = re.findall(r".* error invariant_broken .*", self.log(sys.maxsize))

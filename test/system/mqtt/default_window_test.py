@@ -63,7 +63,7 @@ def test_a_stalled_mosquitto_bridge_gets_every_qos_2_message(start_broker, join,
         wait_until(lambda: (centre.session("site") or {}).get("subscriptions"), 30)
         reader, writer = join(site, V311), join(centre)
         reader.subscribe("down/#", 0)
-        site.process.send_signal(signal.SIGSTOP)
+        site.send_signal(signal.SIGSTOP)
         try:
             for number in range(100):
                 writer.publish("down/order", str(number), 2)

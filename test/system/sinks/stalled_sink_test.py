@@ -87,7 +87,7 @@ def test_a_frozen_broker_does_not_blame_the_target(scripted, start_broker):
     broker = start_broker("", sections("http", f"url {server.url}", STREAM))
     send_reports(broker, range(1), topic="report/{}")
     wait_until(lambda: server.requests)
-    broker.process.send_signal(signal.SIGSTOP)
+    broker.send_signal(signal.SIGSTOP)
     let_pass(6)  # A sink is stalled after five seconds.
     broker.process.send_signal(signal.SIGCONT)
     wait_until(lambda: sink(broker)["last_error"] != "the target is hung")
