@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "broker/fleet/lane/device_replies.hpp"
+#include "broker/session/context/planted_fault.hpp"
 #include "broker/session/leader/device_event.hpp"
 #include "broker/session/leader/lane_clients.hpp"
 #include "broker/session/leader/lane_commands.hpp"
@@ -111,7 +112,9 @@ LaneJobs::Rows LaneJobs::pending(LaneState& lane, BytesView device) {
 
 bool LaneJobs::hand_out(LaneState& lane, const CommandRow& row) {
   if (state_of(row) > CommandState::delivered) return true;
-  if (!send_of(commands_.pass_gate(lane, row, CommandPurpose::delivery))) return false;
+  if (context_.settings.planted != PlantedFault::job_without_guard &&
+      !send_of(commands_.pass_gate(lane, row, CommandPurpose::delivery)))
+    return false;
   commands_.step(lane, Bytes{row.device}, Bytes{row.id}, CommandState::delivered, true);
   return true;
 }

@@ -19,6 +19,14 @@ enum class PlantedFault : std::uint8_t {
   forget_given_back,   // What a member of a group leaves goes to no other one.
   lend_twice,          // A group gives a message to one member, and to the next as well.
 
+  // Of commands.
+  ignore_guard_age,    // A guard holds on values of any age.
+  ignore_hold,         // A command is delivered although a restore or a wrong clock holds it.
+  keep_ended_queued,   // A cancelled command stays in its session's queue as an ordinary message.
+  copy_without_guard,  // A gateway gets a command whose guard fails.
+  job_without_guard,   // A job is handed out although its guard fails.
+  ignore_late_reply,   // A device's final reply does not replace `expired`.
+
   // Of a node in a cluster.
   ack_spooled_early,      // A publish for a node that is away is acknowledged before it is on disk.
   overtake_spooled,       // What is new for such a node does not wait behind what it is owed.

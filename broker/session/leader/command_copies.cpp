@@ -4,6 +4,7 @@
 #include "broker/mqtt/gateway_protocol.hpp"
 #include "broker/mqtt/user_properties.hpp"
 #include "broker/session/context/command_topic.hpp"
+#include "broker/session/context/planted_fault.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 
 namespace naru::broker {
@@ -70,8 +71,10 @@ bool CommandCopies::send(LaneState& lane, const CommandRow& row, ConnectionId co
   LaneCommands& commands = parts_.commands;
   const CommandRow& latest = *commands.latest(lane, row.device, row.id);
   if (context_.ask(&CommandDelivery::claims, latest)) return false;
-  const CommandPurpose purpose =
+  CommandPurpose purpose =
       state_of(latest) <= CommandState::sent ? CommandPurpose::delivery : CommandPurpose::repeat;
+  if (context_.settings.planted == PlantedFault::copy_without_guard)
+    purpose = CommandPurpose::reported_job;
   const auto send = send_of(commands.pass_gate(lane, row, purpose));
   if (!send) return false;
   const storage::MessageRef message = commands.message_of(*send);

@@ -10,6 +10,7 @@
 #include "broker/session/command/command_event.hpp"
 #include "broker/session/command/command_grant.hpp"
 #include "broker/session/context/command_route.hpp"
+#include "broker/session/context/planted_fault.hpp"
 #include "broker/session/leader/command_quota.hpp"
 #include "broker/session/leader/device_event.hpp"
 #include "broker/session/leader/lane_parts.hpp"
@@ -294,9 +295,10 @@ CommandVerdict LaneCommands::decide(LaneState& lane, const CommandRow& row,
                                     CommandPurpose purpose) const {
   const CommandRow* const now = latest(lane, row.device, row.id);
   if (now == nullptr) return verdict::Wait{verdict::Wait::Reason::ended};
+  const bool ignores_hold = context_.settings.planted == PlantedFault::ignore_hold;
   const CommandFacts facts{
-      context_.store_now, holds_.reason(lane, row), senders_.is_confirmed(lane, row),
-      LaneGuards::find(lane, row),
+      context_.store_now, ignores_hold ? CommandHold::none : holds_.reason(lane, row),
+      senders_.is_confirmed(lane, row), LaneGuards::find(lane, row),
       [&](const CommandGuard& guard) { return guards_.check(lane, row.device, guard); }};
   return broker::decide(*now, facts, purpose);
 }
@@ -414,7 +416,7 @@ void LaneCommands::withdraw(LaneState& lane, Session& session, const CommandRow&
   if (number > queue.last()) return;
   if (!queue.is_open(number)) return void(session.commands.erase(number));
   if (queue.at(number).state == SessionQueue::State::waiting) {
-    queue.drop(number);
+    if (context_.settings.planted != PlantedFault::keep_ended_queued) queue.drop(number);
     session.commands.erase(number);
   } else if (queue.at(number).state == SessionQueue::State::sent) {
     session.commands[number] = row.id;
@@ -594,6 +596,8 @@ bool LaneCommands::append_step(LaneState& lane, BytesView device, BytesView id, 
   const bool is_progress = state_of(*now) == state && !has_ended(state) &&
                            (counts_repeats || (state == CommandState::running && has_new_result));
   const bool is_result = has_ended(state) && device_may_report(state);
+  if (context_.settings.planted == PlantedFault::ignore_late_reply && has_ended(state_of(*now)))
+    return false;
   if (!is_progress && !may_follow(state_of(*now), state) &&
       !(is_result && was_stopped_by_guard(*now)))
     return false;

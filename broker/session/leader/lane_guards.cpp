@@ -1,6 +1,7 @@
 // broker/session/leader/lane_guards.cpp
 #include "broker/session/leader/lane_guards.hpp"
 
+#include "broker/session/context/planted_fault.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -54,6 +55,11 @@ void LaneGuards::erase(LaneState& lane, const CommandRow& command, UnitDraft& un
 }
 
 Bytes LaneGuards::check(LaneState& lane, BytesView device, const CommandGuard& guard) const {
+  if (context_.settings.planted == PlantedFault::ignore_guard_age && guard.max_age_s != 0) {
+    CommandGuard ageless = guard;
+    ageless.max_age_s = 0;
+    return check(lane, device, ageless);
+  }
   for (const CommandDelivery* const each : context_.deliveries) {
     if (Bytes failure = each->find_guard_failure(lane, device, guard); !failure.empty())
       return failure;
