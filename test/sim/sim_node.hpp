@@ -27,6 +27,7 @@
 #include "storage/tables/horizon.hpp"
 #include "test/sim/link_ends.hpp"
 #include "test/sim/model_committer.hpp"
+#include "test/sim/sim_gate.hpp"
 #include "test/sim/sim_mail.hpp"
 #include "test/sim/sim_moves.hpp"
 #include "test/sim/sim_node_options.hpp"
@@ -211,7 +212,7 @@ class SimNode final : private broker::LivenessHost {
   Peers peers_;
   std::vector<std::function<void()>> settled_;  // What use_view() was given, when it is due.
   std::vector<std::pair<broker::MemberNumber, Bytes>> away_;  // Mail.
-  broker::OpenGate gate_;
+  SimGate gate_{options_.acl};
   std::vector<std::unique_ptr<broker::ShardCore>> shards_;
   std::vector<broker::LaneState> followers_;     // By lane.
   std::vector<SimMail> boxes_;                   // By shard.

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "broker/replication/host/replication_host.hpp"
@@ -35,6 +36,8 @@ struct SimNodeOptions {
   bool encode_hops = false;
   bool is_restored = false;  // The disk is a backup.
   broker::RuleSet rules;
+  // Lines of an ACL file, which a gateway needs. Ordinary topics stay open to every client.
+  std::string acl;
   broker::ReplicationSettings replication;  // Its member number is filled in.
   // Where it belongs to a cluster: its number there, and who is home to each lane.
   broker::MemberNumber member = 0;

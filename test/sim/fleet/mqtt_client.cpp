@@ -37,6 +37,7 @@ void MqttClient::connect() {
   mqtt::Connect connect;
   connect.version = options.version;
   connect.client_id = options.id;
+  if (!options.user.empty()) connect.username = options.user;
   connect.clean_start = !options.is_persistent;
   connect.keep_alive = client_keep_alive_s;
   if (options.is_persistent) connect.session_expiry_interval = broker::never_expires;

@@ -24,6 +24,7 @@ class MqttClient {
     std::size_t window = 10;       // Publishes without an answer.
     WireQuality wire{};
     Server* broker = nullptr;  // Null: any server of the fleet's broker.
+    Bytes user{};              // Empty: anonymous.
   };
   struct Outgoing {
     Bytes topic, payload;
