@@ -7,6 +7,7 @@
 #pragma once
 
 #include "storage/base/clock.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 
@@ -18,6 +19,7 @@ class BacklogWatch {
   // Call both for each publish that is not live and has waited in the queue.
   void on_sent() { ++in_flight_; }
   void on_answered(Instant now) {
+    NARU_INVARIANT(in_flight_ != 0);
     --in_flight_;
     settled_at_ = now + settling;
   }

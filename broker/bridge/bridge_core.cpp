@@ -4,6 +4,7 @@
 
 #include "broker/mqtt/encoder.hpp"
 #include "storage/base/check.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 
@@ -27,6 +28,7 @@ BridgeCore::BridgeCore(BridgeSettings settings, Rng rng)
 }
 
 void BridgeCore::start(Instant now) {
+  NARU_INVARIANT(wished(Side::local) == 0 && wished(Side::remote) == 0);
   state_ = State::preparing;
   due_ = now + answer_limit;
   wish(Side::local, now);
@@ -40,6 +42,8 @@ void BridgeCore::wish(Side side, Instant now) {
 }
 
 void BridgeCore::dial(Instant now) {
+  // The local session keeps the messages, and sends none until the remote broker has answered.
+  NARU_INVARIANT(prepared_ && wished(Side::local) == 0 && !up_);
   state_ = State::dialing;
   wish(Side::remote, now);
 }
@@ -162,6 +166,7 @@ void BridgeCore::on_time(Instant now) {
     }
   }
   if (state_ != State::relaying) return;
+  NARU_INVARIANT(is_connected(Side::local) && is_connected(Side::remote));
   if (schedule_.idle_deadline() <= now) return go_idle(now);
   relay_.commands().on_time(now);
   if (probe_due_ <= now) {
@@ -186,6 +191,9 @@ void BridgeCore::on_time(Instant now) {
 
 Instant BridgeCore::next_deadline() const {
   Instant next = due_;
+  // A bridge that has started never waits without a deadline.
+  NARU_INVARIANT(next != Instant::never() || state_ == State::relaying || state_ == State::over ||
+                 attempts_ == 0);
   if (state_ != State::relaying) return next;
   next = std::min(
       {next, probe_due_, look_due_, schedule_.idle_deadline(), relay_.commands().next_deadline()});

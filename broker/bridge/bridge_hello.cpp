@@ -7,6 +7,7 @@
 #include "broker/mqtt/encoder.hpp"
 #include "broker/mqtt/gateway_protocol.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 
@@ -139,6 +140,7 @@ Bytes BridgeCore::on_version_refused(Side side, Instant now) {
 }
 
 Bytes BridgeCore::on_remote_connack(const mqtt::Connack& connack, Instant now) {
+  NARU_INVARIANT(state_ == State::greeting);
   keep_alive_s_ = connack.server_keep_alive.value_or(settings_.keep_alive_s);
   remote_window_ = connack.receive_maximum;
   choice().keep();
@@ -158,6 +160,7 @@ void BridgeCore::on_local_connack(bool session_present, Instant now) {
     if (unanswered_ == 0) finish_preparing(now);
     return;
   }
+  NARU_INVARIANT(state_ == State::joining && is_connected(Side::remote));
   state_ = State::relaying;
   due_ = Instant::never();
   heard_ = now;
@@ -179,6 +182,7 @@ void BridgeCore::on_local_connack(bool session_present, Instant now) {
 }
 
 void BridgeCore::announce() {
+  NARU_INVARIANT(state_ == State::relaying);
   if (std::exchange(up_, true)) return;
   for (const Side side : {Side::local, Side::remote}) notify(side, true);
   report(BridgeEvent::Kind::up, Bytes{words_of(greeting())});

@@ -13,6 +13,7 @@
 #include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"
 #include "broker/text/json/device_json.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 
@@ -47,6 +48,8 @@ void CommandRelay::on_connack(const mqtt::Connack& connack) {
 }
 
 void CommandRelay::begin(Instant connected_at, Instant now) {
+  // An answer on an earlier connection proves nothing about a guard now.
+  NARU_INVARIANT(devices_.empty() && attached_.empty());
   const auto is_for_devices = [this](const TopicRule& rule) {
     const Bytes filter = rule.filter(Side::remote);
     return rule.leads_from(Side::remote) &&
@@ -143,6 +146,7 @@ void CommandRelay::note(const Bytes& device, Command command, const mqtt::Publis
                         Instant now) {
   if (devices_.size() == waiting_max && !devices_.contains(device)) return;
   std::deque<Command>& commands = devices_[device].commands;
+  NARU_INVARIANT(devices_.size() <= waiting_max);
   if (const auto known = std::ranges::find(commands, command.id, &Command::id);
       known != commands.end()) {
     if (notice.qos != mqtt::Qos::at_most_once) return;
@@ -206,6 +210,7 @@ void CommandRelay::on_answer(const Bytes& device, BytesView tag, const mqtt::Pub
       tag.ends_with(answer.payload) ? BytesView{command->payload} : answer.payload;
   BridgeMessage message{command->local_topic, {}, Bytes{payload}, expiry - waited};
   mqtt::copy_properties_without(answer.properties, mqtt::hop_properties, message.properties);
+  NARU_INVARIANT(!handed_.contains(device));  // A device gets one command at a time.
   handed_.insert(device);
   handovers_.push_back({device, command->id, std::move(message)});
 }
@@ -237,6 +242,7 @@ std::optional<ClientQuery> CommandRelay::take_query(Instant now) {
   query.patterns.push_back(own_id_);
   std::map<Bytes, Bytes> expired;
   for (const auto& [name, device] : devices_) {
+    NARU_INVARIANT(!device.commands.empty());
     const Command& next = device.commands.front();
     if (next.expires_at < now) expired[name] = next.id;
     query.commands[name] = next.local_topic;
@@ -290,6 +296,7 @@ void CommandRelay::on_sent(BytesView remote_topic, BytesView payload) {
 void CommandRelay::report(Report next, Instant now) {
   if (reports_.size() == reports_max) reports_.pop_front();
   reports_.push_back(std::move(next));
+  NARU_INVARIANT(reports_.size() <= reports_max);
   on_time(now);
 }
 

@@ -11,6 +11,7 @@
 #include "broker/mqtt/gateway_protocol.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "storage/base/check.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 
@@ -94,11 +95,14 @@ void Relay::end(Side side) {
 // A broker that has forgotten its session will send new messages under old ids: what the other
 // side still holds under them is released, or it would take the new ones for the old.
 void Relay::begin_relaying(Instant now, bool has_old_filters) {
+  // The packet ids of an earlier connection would acknowledge other messages now.
+  NARU_INVARIANT(sent_.empty() && undeliverable_.empty());
   repeats_retained_ =
       has_old_filters && session_present(Side::local) && session_present(Side::remote);
   commands_.begin(connected_at_, now);
   for (const Side side : {Side::local, Side::remote}) {
     Leg& it = leg(side);
+    NARU_INVARIANT(it.parked.empty() && it.open.empty());
     if (it.session_present) continue;
     for (const mqtt::PacketId id : it.owed) {
       it.settling.insert(id);
@@ -242,10 +246,12 @@ void Relay::send_parked(Side from) {
     if (publish.qos != Qos::at_most_once && is_window_full(from)) break;
     forward(from, publish, frame);
     const auto topic = it.parked_topics.find(publish.topic);
+    NARU_INVARIANT(topic != it.parked_topics.end() && frame.size <= it.parked_bytes);
     if (--topic->second == 0) it.parked_topics.erase(topic);
     it.parked_bytes -= frame.size;
     it.parked.pop_front();
   }
+  NARU_INVARIANT(!it.parked.empty() || (it.parked_bytes == 0 && it.parked_topics.empty()));
   note_parked();
 }
 
@@ -320,6 +326,7 @@ std::optional<BytesView> Relay::carry(Side from, const mqtt::Publish& publish, c
     return properties;
   }
   it.open.insert(publish.packet_id);
+  NARU_INVARIANT(it.open.size() + it.settling.size() <= to.window);  // MQTT-3.3.4-7
   if (head.qos != publish.qos) it.lowered.insert(publish.packet_id);
   return properties;
 }

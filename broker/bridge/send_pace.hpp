@@ -10,6 +10,7 @@
 #include <deque>
 
 #include "storage/base/clock.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 
@@ -18,6 +19,7 @@ class SendPace {
   bool is_full() const { return in_flight_ >= std::max(bytes_min, recent_bytes_); }
   void on_sent(std::size_t bytes) { in_flight_ += bytes; }
   void on_acknowledged(std::size_t bytes, Instant sent_at, Instant now) {
+    NARU_INVARIANT(bytes <= in_flight_);
     in_flight_ -= bytes;
     round_trip_ = std::min(round_trip_, now - sent_at);
     recent_.emplace_back(now, bytes);
