@@ -10,6 +10,7 @@
 #include "broker/text/take_until.hpp"
 #include "storage/base/archive.hpp"
 #include "storage/base/behaviour_table.hpp"
+#include "storage/base/invariant.hpp"
 #include "storage/base/options.hpp"
 
 namespace naru::broker {
@@ -124,6 +125,7 @@ NullValues AlertSet::find_null_values(const CompiledDefinition& definition) cons
       applies(semantics_.behaviour, definition.is_trip ? Difference::null_value_in_trips
                                                        : Difference::null_value_in_alerts);
   NullValues values;
+  NARU_INVARIANT(definition.condition_inputs <= std::min(values.size(), definition.inputs.size()));
   for (std::size_t place = 0; place < definition.condition_inputs; ++place) {
     const Bytes& path = inputs_[definition.inputs[place]].leaf_path;
     const auto contains_field = [&](const Bytes& transient) { return path.starts_with(transient); };

@@ -6,6 +6,7 @@
 #include "broker/rules/zone/zone.hpp"
 #include "broker/text/json/json_object_writer.hpp"
 #include "broker/text/repair_utf8.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 namespace {
@@ -49,6 +50,8 @@ void add_alert_event(DefinitionStep& step, EventKind kind, WallMillis at, BytesV
 void raise_alert(DefinitionStep& step, WallMillis since, WallMillis at, Bytes values,
                  MeasurementTimes measured) {
   const CompiledDefinition& alert = step.definition();
+  NARU_INVARIANT(find_open_alert(step) == step.watch.alerts.open.end());
+  NARU_INVARIANT(since <= at);
   if (since < at) step.watch.coverage.raises.push_back({alert.name, since, at});
   add_alert_event(step, EventKind::raised, at, values, measured);
   std::vector<OpenAlert>& open = step.watch.alerts.open;
@@ -62,6 +65,7 @@ void raise_alert(DefinitionStep& step, WallMillis since, WallMillis at, Bytes va
                {},
                std::move(measured),
                alert.on_id});
+  NARU_INVARIANT(std::ranges::is_sorted(open, {}, &OpenAlert::name));
 }
 
 void clear_alert(DefinitionStep& step, std::vector<OpenAlert>::iterator open) {

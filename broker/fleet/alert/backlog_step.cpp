@@ -10,6 +10,7 @@
 #include "broker/fleet/alert/watch_step.hpp"
 #include "broker/fleet/device/signal_spread.hpp"
 #include "storage/base/archive.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 namespace {
@@ -375,6 +376,7 @@ Gap BacklogStep::snapshot(const DeviceState& state, std::vector<std::uint64_t> d
 
 void BacklogStep::keep_opened() {
   for (Gap& gap : std::exchange(backlog_.opened, {})) {
+    NARU_INVARIANT(gap.reached < gap.to && !gap.is_filling);
     const auto is_own = [&](const auto& each) {
       return std::ranges::count(gap.definitions, each.definition) != 0;
     };
@@ -390,6 +392,7 @@ void BacklogStep::keep_opened() {
     if (gap.definitions.empty() || encoded_bytes(gap) > gap_bytes_max || !make_room(gap.to))
       continue;
     backlog_.row.gaps.push_back(std::move(gap));
+    NARU_INVARIANT(backlog_.row.gaps.size() <= gaps_max);
     for (OpenTrip& trip : live_.trips.open) follow_speed_after(trip, backlog_.row.gaps);
     backlog_.has_changed_gaps = live_.has_changed_trips = true;
   }
@@ -460,6 +463,8 @@ void BacklogStep::leave_out(WallMillis at) {
 }
 
 void BacklogStep::fill(std::vector<LateSample> stored) {
+  // A gap only moves forward, so a sample that stayed in its row would not count later.
+  NARU_INVARIANT(backlog_.timeline.waiting_rows == 0);
   keep_opened();
   std::ranges::move(std::exchange(backlog_.waiting, {}), std::back_inserter(stored));
   std::ranges::stable_sort(stored, {}, &LateSample::at);

@@ -2,6 +2,7 @@
 #include "broker/fleet/alert/device_watch.hpp"
 
 #include "broker/fleet/device/report.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 namespace {
@@ -82,6 +83,7 @@ Parking& DeviceWatch::parking(BytesView name) {
 }
 
 void DeviceWatch::add_event(AlertEvent event) {
+  NARU_INVARIANT(!event.json.empty());  // Gap::held also has entries that are no events.
   event_bytes += event.json.size();
   events.push_back(std::move(event));
   has_changed_alerts = true;

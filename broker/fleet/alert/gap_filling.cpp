@@ -6,6 +6,7 @@
 #include "broker/fleet/alert/alert_step.hpp"
 #include "broker/fleet/alert/open_trip.hpp"
 #include "broker/fleet/alert/watch_step.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 namespace {
@@ -224,6 +225,7 @@ void GapFilling::step(Run& run, const StateLeaves& values, WallMillis at) {
 }
 
 bool GapFilling::add(const LateSample& sample) {
+  NARU_INVARIANT(sample.at >= gap_.reached && sample.at < gap_.to);
   if (live_.event_bytes > late_event_bytes_max || run_.state.is_too_large()) return false;
   step(run_, sample.values, sample.at);
   gap_.reached = sample.at;
@@ -296,6 +298,7 @@ void GapFilling::pair_alert_event(AlertEvent event) {
   const auto first = std::ranges::find(gap_.held, event.name, &AlertEvent::name);
   const auto alert =
       std::ranges::find(context_.set.alerts(), event.name, &CompiledDefinition::name);
+  NARU_INVARIANT(alert != context_.set.alerts().end() && event.is_late);
   if (live_.last_change_at(alert->id) < event.at) live_.note_change(alert->id, {event.at});
   if (first == gap_.held.end()) return gap_.held.push_back(std::move(event));
   if (!first->json.empty()) {

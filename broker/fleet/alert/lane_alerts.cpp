@@ -11,6 +11,7 @@
 #include "broker/session/leader/lane_outboxes.hpp"
 #include "broker/session/leader/lane_streams.hpp"
 #include "broker/session/topics/device_topics.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 namespace {
@@ -239,6 +240,8 @@ void LaneAlerts::store(LaneState& lane, BytesView device, WatchDraft draft, Unit
     if (is_full) step.fill(std::move(overflow));
     rows.store(*draft.backlog, unit);
   }
+  // An event that was committed without its change would be produced again.
+  NARU_INVARIANT(draft.watch.events.empty() || draft.watch.has_changed_alerts);
   rows.store(draft.watch, unit);
   repeat_present_states(definitions(), device, draft.watch);
   for (const AlertEvent& event : draft.watch.events) emit(lane, event, event.device, unit);
@@ -324,6 +327,7 @@ void LaneAlerts::forget(LaneId lane, BytesView device) {
   if (known == lanes_[lane].devices.end()) return;
   lanes_[lane].wakes.erase({known->second.wake, known->first});
   lanes_[lane].devices.erase(known);
+  NARU_INVARIANT(lanes_[lane].wakes.size() <= lanes_[lane].devices.size());
 }
 
 void LaneAlerts::wake_by(LaneId lane, BytesView id, Device& device, UptimeMillis time) {
@@ -331,6 +335,7 @@ void LaneAlerts::wake_by(LaneId lane, BytesView id, Device& device, UptimeMillis
   idle_for_.reset();
   lanes_[lane].wakes.erase({std::exchange(device.wake, time), Bytes{id}});
   lanes_[lane].wakes.emplace(time, id);
+  NARU_INVARIANT(lanes_[lane].wakes.size() <= lanes_[lane].devices.size());  // One for each device.
 }
 
 void LaneAlerts::wake_all(const LaneState& lane) {
@@ -349,7 +354,8 @@ void LaneAlerts::wake_all(const LaneState& lane) {
 }
 
 std::size_t LaneAlerts::wake(LaneState& lane, BytesView device) {
-  remember(lane.lane(), device).wake = never_wakes;
+  const UptimeMillis woken_for = std::exchange(remember(lane.lane(), device).wake, never_wakes);
+  NARU_INVARIANT(woken_for <= uptime_);
   const DeviceState state = load_state(lane, device);
   WatchDraft draft = load(lane, device);
   Backlog& backlog = load_backlog(lane, device, draft);
@@ -378,6 +384,9 @@ std::size_t LaneAlerts::wake(LaneState& lane, BytesView device) {
     reading_.read(context.set, state.reported, state.fixes, context_.wall);
     WatchStep{context, reading_, draft.watch}.on_time();
   }
+  // A time that has passed would make tick() wake this device again and again.
+  NARU_INVARIANT(!is_enabled() || has_nothing ||
+                 std::min(draft.watch.next_wake(), backlog.due) > uptime_);
   const bool is_needed = is_enabled() && (!has_nothing || backlog.due != never_wakes);
   store(lane, device, std::move(draft), unit);
   if (!is_needed) forget(lane.lane(), device);

@@ -9,6 +9,7 @@
 #include "broker/text/json/json_scan.hpp"
 #include "broker/text/json/number_text.hpp"
 #include "storage/base/behaviour_table.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 namespace {
@@ -52,6 +53,8 @@ bool is_odometer_behind(const OpenTrip& trip) {
 }
 
 void write_trip_measures(const OpenTrip& trip, JsonObjectWriter& json) {
+  constexpr std::uint64_t wrapped_min = std::uint64_t{1} << 63;  // After a subtraction below 0.
+  NARU_INVARIANT((trip.distance_mm | trip.odometer_mm | trip.unread_mm) < wrapped_min);
   const bool is_by_odometer =
       trip.odometer && !is_odometer_behind(trip) && (trip.odometer_mm != 0 || !trip.last);
   const bool is_known = is_by_odometer || trip.last;
@@ -344,6 +347,7 @@ Bytes present_trip(BytesView json, Behaviour behaviour) {
 void end_trip(DeviceWatch& watch, BytesView name, BytesView device, TripEnd reason, bool is_late,
               std::optional<WallMillis> stopped_at) {
   const auto trip = std::ranges::find(watch.trips.open, name, &OpenTrip::name);
+  NARU_INVARIANT(trip != watch.trips.open.end());
   if (const PendingCondition* const stop = watch.find_pending(trip->definition))
     stopped_at = stop->since;
   const WallMillis moved_at = std::max(trip->heard_at, trip->last ? trip->last->at : 0);

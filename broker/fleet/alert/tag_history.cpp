@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "broker/text/ascii_case.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 namespace {
@@ -34,6 +35,7 @@ void TagHistory::add(const DeviceTags& before, const DeviceTags& after, WallMill
     periods.erase(periods.begin());
   }
   if (forgotten.until != 0) periods.insert(periods.begin(), std::move(forgotten));
+  NARU_INVARIANT(periods.size() <= periods_max + 1);
 }
 
 DeviceTags TagHistory::rewind(DeviceTags present, WallMillis at) const {

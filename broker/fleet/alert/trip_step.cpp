@@ -6,6 +6,7 @@
 #include "broker/fleet/alert/open_trip.hpp"
 #include "broker/fleet/device/signal_spread.hpp"
 #include "broker/rules/evidence.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 namespace {
@@ -128,6 +129,7 @@ OpenTrip* begin_trip(DefinitionStep& step, const TripSample& sample) {
   if (parking.was_cut && !has_left(parking, sample) &&
       (is_recorded || !shows_activity(step, parking.place.has_value())))
     return nullptr;
+  NARU_INVARIANT(step.watch.find_trip(definition.name) == nullptr);
   OpenTrip trip{definition.name, definition.id, sample.at};
   trip.heard_at = sample.at;
   trip.tags = step.describe_tags(sample.at);

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "storage/base/invariant.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -92,6 +93,7 @@ Backlog WatchRows::load_backlog() const {
 }
 
 void WatchRows::store(Backlog& backlog, UnitDraft& unit) {
+  NARU_INVARIANT(backlog.opened.empty());  // No row has them.
   if (!backlog.waiting.empty()) append_waiting(backlog, unit);
   const bool has_undecided = std::ranges::any_of(
       backlog.row.gaps, [](const Gap& each) { return !each.undecided.empty(); });
@@ -129,6 +131,7 @@ void WatchRows::append_waiting(Backlog& backlog, UnitDraft& unit) {
     rows_.put(lane_, {DeviceRowKind::late_samples, waiting_row_id(device_, count)},
               storage::encode_row(row), unit);
   }
+  NARU_INVARIANT(count <= device_waiting_rows_max);
   backlog.waiting.clear();
 }
 

@@ -13,6 +13,7 @@
 #include "broker/session/publish/publisher.hpp"
 #include "broker/session/topics/device_topics.hpp"
 #include "storage/base/behaviour_table.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 namespace {
@@ -220,8 +221,10 @@ void LaneJobs::start_next(Exchange& exchange) {
     commands_.append_step(exchange.lane, thing, id, started,
                           exchange.message.member("statusDetails").raw, exchange.unit);
   }
-  exchange.response.raw("execution",
-                        job_execution_json(*commands_.latest(exchange.lane, thing, id), send));
+  const CommandRow& job = *commands_.latest(exchange.lane, thing, id);
+  // A job whose document has left must not stay in the queue.
+  NARU_INVARIANT(!send || is_job_in_progress(state_of(job)));
+  exchange.response.raw("execution", job_execution_json(job, send));
 }
 
 LaneJobs::Outcome LaneJobs::describe(Exchange& exchange) {

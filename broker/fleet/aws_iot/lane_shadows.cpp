@@ -7,6 +7,7 @@
 #include "broker/rules/measurement_times.hpp"
 #include "broker/session/leader/device_rows.hpp"
 #include "broker/session/topics/device_topics.hpp"
+#include "storage/base/invariant.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -163,6 +164,7 @@ void LaneShadows::on(const hop::StreamAppend& append, const AwsRequest& request)
   const Verdict verdict = serve(request, view.payload, message, is_own ? &append : nullptr,
                                 evidence_of_request(append), unit);
   if (verdict.status != shadow_ok) {
+    NARU_INVARIANT(unit.empty());  // A rejected request changes no shadow.
     if (request.name.empty()) states_.note_rejected(append, unit);
     replies_.add(request.thing,
                  {Bytes{view.topic} + "/rejected",
@@ -257,6 +259,7 @@ ShadowVerdict LaneShadows::update(ShadowName shadow, const AwsMessage& message,
   }
   if (is_new && (is_named || !index.empty())) {
     index.note_created(shadow.name, now);
+    NARU_INVARIANT(!is_named || index.names().size() <= ShadowIndex::named_max);
     put_index(shadow.thing, index, unit);
   }
   state.version = version;
@@ -268,6 +271,7 @@ ShadowVerdict LaneShadows::update(ShadowName shadow, const AwsMessage& message,
     states_.observe_request(draft, patch, own != nullptr);
     states_.write(draft, unit);
   }
+  NARU_INVARIANT(state.version > std::max(previous.version, version));  // Or devices ignore it.
   Verdict verdict =
       accept(shadow, "update", shadow_updated_json(patch, state.version, message, now), unit);
   // A device that answers a delta with the same wrong value must not get that delta forever.
@@ -298,6 +302,7 @@ ShadowVerdict LaneShadows::erase(ShadowName shadow, const AwsMessage& message,
   if (has_room_for_index(shadow.thing, true)) {
     ShadowIndex index = load_index(shadow.thing);
     index.note_deleted(shadow.name, version, context_.wall);
+    NARU_INVARIANT(std::ranges::count(index.names(), shadow.name) == 0);
     put_index(shadow.thing, index, unit);
   }
   if (shadow.name.empty()) states_.erase_companions(draft, unit);

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "broker/text/json/device_json.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 
@@ -116,6 +117,7 @@ bool Report::keep_affordable(const StateSection& reported) {
   const auto kept = samples.end() - static_cast<std::ptrdiff_t>(sample_values_max / values);
   for (auto each = samples.begin(); each != kept; ++each) bytes -= each->bytes;
   samples.erase(samples.begin(), kept);
+  NARU_INVARIANT(!samples.empty());
   fault = "a state of " + std::to_string(values) + " values takes only the newest " +
           std::to_string(samples.size()) + " samples of a batch";
   return true;

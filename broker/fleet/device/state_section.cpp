@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/text/json/exact_json.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 namespace {
@@ -89,6 +90,15 @@ Bytes nested_json(const StateLeaves& leaves, TextOf text_of) {
     out += text_of(leaf);
   }
   return out.append(static_cast<std::size_t>(std::ranges::count(open, '\0')) + 1, '}');
+}
+
+// Returns true if the leaf is in order with its neighbours, and is neither above nor below one.
+bool fits_neighbours(const StateLeaves& leaves, std::size_t place) {
+  const auto precedes = [](const StateLeaf& a, const StateLeaf& b) {
+    return a.path < b.path && !b.path.starts_with(a.path);
+  };
+  return (place == 0 || precedes(leaves[place - 1], leaves[place])) &&
+         (place + 1 == leaves.size() || precedes(leaves[place], leaves[place + 1]));
 }
 
 bool is_same_value(BytesView a, BytesView b) {
@@ -185,6 +195,7 @@ bool StateSection::apply(const StateLeaf& change, WallMillis at, Order order,
     *first = std::move(merged);
   } else {
     leaves_.insert(leaves_.erase(first, last), std::move(merged));
+    NARU_INVARIANT(fits_neighbours(leaves_, range.first));
   }
   return true;
 }
@@ -332,6 +343,7 @@ UnfitValues StateSection::unfit() const {
   for (const StateLeaf& leaf : leaves_) {
     if (!leaf.is_fit) values.paths.push_back(leaf.path);
   }
+  NARU_INVARIANT(std::ranges::is_sorted(values.paths));  // Or set_unfit() would make some fit.
   return values;
 }
 

@@ -7,6 +7,7 @@
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/csv_table.hpp"
 #include "broker/text/utf8.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 namespace {
@@ -68,6 +69,7 @@ Result<DeviceTags> apply_tag_change(DeviceTags current, const TagChange& change)
   }
   std::erase_if(tags, [](const DeviceTag& each) { return each.value.empty(); });
   std::ranges::sort(tags, {}, &DeviceTag::key);
+  NARU_INVARIANT(std::ranges::adjacent_find(tags, {}, &DeviceTag::key) == tags.end());
   std::size_t bytes = 0;
   for (const auto& [key, value] : tags) bytes += key.size() + value.size();
   if (tags.size() <= tags_max && bytes <= tag_bytes_max) return current;

@@ -7,6 +7,7 @@
 #include "broker/fleet/erasure/state_erasure.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/session/leader/lane_parts.hpp"
+#include "storage/base/invariant.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -112,6 +113,7 @@ void DeviceErasure::erase_result(LaneState& lane, LaneParts& parts, const Comman
 
 void DeviceErasure::erase_all(LaneState& lane, LaneParts& parts, LaneFleet& fleet,
                               UnitDraft& unit) {
+  NARU_INVARIANT(lane.ledger().usage_of(scope_.device).open == 0);  // See prepare().
   fleet.alerts().on_device_erased(lane, scope_.device, unit);
   for (const auto& [kind, id] : parts.rows.names_of(lane, scope_.device)) {
     count_device_row(kind, *parts.rows.latest(lane, {kind, id}), report_);
@@ -119,6 +121,8 @@ void DeviceErasure::erase_all(LaneState& lane, LaneParts& parts, LaneFleet& flee
   }
   was_connected_ = was_connected_ || parts.clients.find(scope_.device) != nullptr;
   parts.clients.forget(lane, scope_.device, unit);
+  // Ending its connection or its attachment to a gateway must not bring the state back.
+  NARU_INVARIANT(parts.rows.latest(lane, {DeviceRowKind::state, scope_.device}) == nullptr);
 }
 
 void DeviceErasure::erase_range(LaneState& lane, LaneParts& parts, LaneFleet& fleet,

@@ -3,6 +3,7 @@
 
 #include <map>
 
+#include "storage/base/invariant.hpp"
 #include "storage/tables/meta.hpp"
 #include "storage/tables/schema.hpp"
 #include "storage/tables/stream_packs.hpp"
@@ -76,6 +77,7 @@ Result<void> ErasureIndex::commit(storage::KvStore& store, const Batch& batch,
   batch.each(
       [&](const Batch::Change& each) { needs_scrub = needs_scrub || calls_for_scrub(each); });
   const std::uint64_t scrubbed = scrubbed_;
+  NARU_INVARIANT(deleted_ <= scrubbed && scrubbed <= serial_);
   if (!needs_scrub && scrubbed == deleted_) return store.commit(batch, durability);
 
   // The deletions go first, because a refill can bring the same erasure and its records again.

@@ -7,6 +7,7 @@
 #include "broker/mqtt/https_client_id.hpp"
 #include "broker/rules/stream_note.hpp"
 #include "broker/text/percent.hpp"
+#include "storage/base/invariant.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -77,6 +78,7 @@ void LaneErasures::put(Entry entry) {
   remove(entry.erasure->id);
   const auto next = std::ranges::upper_bound(entries_, erased_device(entry), {}, erased_device);
   entries_.insert(next, std::move(entry));
+  NARU_INVARIANT(std::ranges::is_sorted(entries_, {}, erased_device));  // blank() searches them.
 }
 
 void LaneErasures::remove(std::uint64_t id) {
@@ -109,10 +111,12 @@ std::optional<Bytes> LaneErasures::blank(BytesView stream, std::uint64_t offset,
         Bytes{record->note_text}, storage::Message::encoded_of(redacted)});
   }
   message.topic = message.properties = message.payload = "";
-  return storage::encode_row(
+  Bytes blanked = storage::encode_row(
       storage::StreamRow{Bytes{record->key}, record->sequence, blank_note,
                          Bytes{parse_note_text(record->note_text).source},
                          storage::Message::encoded_of(storage::Message::make(message))});
+  NARU_INVARIANT(is_blank_record(blanked));  // Or readers would get it, and no scrub would end.
+  return blanked;
 }
 
 }  // namespace naru::broker

@@ -6,6 +6,7 @@
 #include "broker/fleet/erasure/erasure_matcher.hpp"
 #include "broker/fleet/erasure/lane_erasures.hpp"
 #include "broker/session/leader/lane_parts.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 namespace {
@@ -32,6 +33,8 @@ void add_stream_erasures(LaneState& lane, LaneStreams& lane_streams,
     if (stream.reserved_end() != 1) own.streams.push_back({name, stream.reserved_end()});
   }
   for (const auto& [owner, streams] : owners) {
+    for (const storage::ErasedStream& each : streams)
+      NARU_INVARIANT(std::ranges::is_sorted(each.offsets));  // LaneErasures searches them.
     if (owner != scope.device) {  // An empty range of time covers nothing but the offsets.
       lane_streams.on_erasure(lane);
       unit.add(lane, storage::StreamsErased{lane.log().next().packed(), {owner, 1, 0}, streams});
@@ -44,6 +47,7 @@ void add_stream_erasures(LaneState& lane, LaneStreams& lane_streams,
   }
   lane_streams.on_erasure(lane);
   own.id = lane.log().next().packed();
+  NARU_INVARIANT(own.id != 0);  // ErasureIndex ignores that id.
   unit.add(lane, std::move(own));
 }
 

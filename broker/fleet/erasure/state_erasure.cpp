@@ -1,6 +1,8 @@
 // broker/fleet/erasure/state_erasure.cpp
 #include "broker/fleet/erasure/state_erasure.hpp"
 
+#include "storage/base/invariant.hpp"
+
 namespace naru::broker {
 namespace {
 
@@ -35,6 +37,7 @@ bool erase_state_values(DeviceState& state, const ErasedTimes& times, ErasureRep
   erase_from(state.reported, "reported", [&](const Bytes& path) {
     return has_leaf_at(state.desired.leaves(), path) && !has_leaf_at(delta, path);
   });
+  NARU_INVARIANT(state.delta_json() == values_json(delta));
   report.count(ErasureItem::state_values, removed);
   return removed != 0;
 }

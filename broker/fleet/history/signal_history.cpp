@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "broker/text/parse_number.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 namespace {
@@ -59,6 +60,7 @@ void sort_without_repeats(std::vector<SignalPoint>& points) {
 }  // namespace
 
 bool thin_signal(std::vector<SignalPoint>& points, std::size_t most) {
+  NARU_INVARIANT(most >= 2);
   sort_without_repeats(points);
   if (points.size() <= most) return false;
   PeakFinder peaks{points, most >= 4};
@@ -76,6 +78,7 @@ bool thin_signal(std::vector<SignalPoint>& points, std::size_t most) {
   std::vector<SignalPoint> kept;
   for (const std::size_t index : peaks.choose(fitting)) kept.push_back(std::move(points[index]));
   points = std::move(kept);
+  NARU_INVARIANT(points.size() <= most && std::ranges::is_sorted(points, {}, &SignalPoint::at));
   return true;
 }
 

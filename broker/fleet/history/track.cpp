@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "broker/fleet/history/signal_history.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 namespace {
@@ -46,6 +47,7 @@ void drop_wild_points(std::vector<TrackPoint>& points) {
 }  // namespace
 
 bool thin_track(std::vector<TrackPoint>& points, std::size_t most) {
+  NARU_INVARIANT(most >= 2);
   std::ranges::stable_sort(points, {}, &TrackPoint::at);
   points.erase(std::ranges::unique(points).begin(), points.end());
   if (points.size() <= most) return false;
@@ -81,6 +83,7 @@ bool thin_track(std::vector<TrackPoint>& points, std::size_t most) {
   std::size_t kept = 0;
   for (std::size_t index = 0; index < points.size(); index = links[index].after)
     points[kept++] = points[index];
+  NARU_INVARIANT(kept == most);
   points.resize(kept);
   return true;
 }
@@ -113,6 +116,7 @@ void TrackBuilder::Source::add_newest_fix(WallMillis now, bool is_unchecked) {
   if (points.size() == 3 * history_points_max && thin_track(points, history_points_max))
     is_thinned = true;
   points.push_back(point);
+  NARU_INVARIANT(points.size() <= 3 * history_points_max);
   minutes.insert(point.at - point.at % 60'000);
 }
 

@@ -6,6 +6,7 @@
 
 #include "broker/session/leader/lane_clients.hpp"
 #include "broker/session/leader/lane_gateways.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 namespace {
@@ -64,6 +65,8 @@ std::unique_ptr<DeviceIndex::Sorted> DeviceIndex::build(LaneState& lane, Group g
   }
   std::ranges::sort(sorted->entries, is_listed_before,
                     [&](const Entry& entry) { return sorted->key_of(entry); });
+  const auto id_of = [&](const Entry& entry) { return sorted->key_of(entry).id; };
+  NARU_INVARIANT(std::ranges::adjacent_find(sorted->entries, {}, id_of) == sorted->entries.end());
   sorted->entries.shrink_to_fit();
   sorted->ids.shrink_to_fit();
   sorted->insertions_left = sorted->entries.size() / 2 + index_changes_min;
@@ -79,6 +82,7 @@ void DeviceIndex::insert_changed(LaneState& lane, Group group, Sorted& sorted) c
     const auto next = std::ranges::lower_bound(sorted.entries, *key, is_listed_before, key_of);
     if (next != sorted.entries.end() && !is_listed_before(*key, key_of(*next))) continue;
     sorted.entries.insert(next, sorted.store(*key));
+    NARU_INVARIANT(sorted.insertions_left != 0);
     --sorted.insertions_left;
   }
 }

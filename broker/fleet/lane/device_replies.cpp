@@ -9,6 +9,7 @@
 #include "broker/session/leader/device_rows.hpp"
 #include "broker/session/leader/lane_outboxes.hpp"
 #include "broker/session/publish/publisher.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 
@@ -39,8 +40,11 @@ void DeviceReplies::settle(LaneId lane, BytesView device, bool has_failed) {
   const auto held = devices.empty() ? devices.end() : devices.find(device);
   if (held == devices.end()) return;
   auto& [commands, replies] = held->second;
+  const std::size_t pending = rows_.pending_documents(lane, device) + commands;
   for (auto& [writes, reply] : replies) {
     if (--writes == 0 && !has_failed) ready_.emplace_back(device, std::move(reply));
+    // A reply that awaited more writes than are pending would never be sent.
+    NARU_INVARIANT(writes <= pending);
   }
   std::erase_if(replies, [](const auto& each) { return each.first == 0; });
   if (commands == 0 && replies.empty()) devices.erase(held);

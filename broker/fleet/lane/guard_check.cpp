@@ -5,6 +5,7 @@
 #include <set>
 #include "broker/fleet/alert/state_reading.hpp"
 #include "broker/rules/evidence.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 
@@ -50,6 +51,9 @@ Bytes GuardCheck::check(LaneState& lane, BytesView device, const CommandGuard& g
           : states_.runs().held_ms(lane, device, draft.state, guard, connected_at) / 1000;
   if (!reading.failure.empty()) return std::move(reading.failure);
   const Distrust cause = trust.cause_against(reading.oldest_at);
+  NARU_INVARIANT(cause != Distrust::connection);
+  NARU_INVARIANT(guard.max_age_s == 0 || !reading.oldest_at ||
+                 *reading.oldest_at + guard.max_age_s * 1000 >= context_.wall);
   if (cause == Distrust::loss)
     return "the values are not known: they were measured before a restore or a loss of data";
   if (held_s < guard.for_s) {

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "broker/session/leader/lane_guards.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 
@@ -39,6 +40,7 @@ std::uint64_t GuardRuns::held_ms(const LaneState& lane, BytesView device, const 
 void GuardRuns::observe(const LaneState& lane, BytesView device, const DeviceState& state) const {
   const auto found = runs_.of(device).find(device);
   if (found == runs_.of(device).end()) return;
+  NARU_INVARIANT(!found->second.empty());  // Or its reports would take the full merge for ever.
   const ConditionContext known = context_of_state(context_, rows_, lane, device, state);
   for (Entry& each : found->second) each.run.observe(device, state.reported, context_.wall, known);
 }

@@ -10,6 +10,7 @@
 #include "broker/session/hop/state_request.hpp"
 #include "broker/session/topics/aws_topics.hpp"
 #include "broker/text/take_until.hpp"
+#include "storage/base/invariant.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -90,6 +91,7 @@ std::size_t InstructionReplays::replay(LaneState& lane, BytesView device,
   for (DeviceProtocol* const protocol : protocols_)
     protocol->add_instructions(lane, device, instructions);
   for (DeviceReplies::Reply& instruction : instructions) {
+    NARU_INVARIANT(instruction.is_instruction);  // No session may queue it.
     for (const Follower& each : followers) {
       if (each.device == device) continue;
       instruction.followers.push_back(

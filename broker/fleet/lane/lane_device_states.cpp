@@ -12,6 +12,7 @@
 #include "broker/session/topics/device_topics.hpp"
 #include "broker/text/json/device_json.hpp"
 #include "broker/text/json/json_object_writer.hpp"
+#include "storage/base/invariant.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -32,6 +33,14 @@ std::optional<DeviceReplies::Reply> delta_message(BytesView device, const Device
   payload.number("version", state.version);
   payload.raw("delta", delta);
   return DeviceReplies::Reply::instruction(state_topic(device, "delta"), payload.finish());
+}
+
+// Returns 0 for null, and for a row that cannot be decoded.
+std::uint64_t version_in_row(const Bytes* row) {
+  if (row == nullptr) return 0;
+  DeviceState head;
+  ByteReader in{*row};
+  return StateDiffer::read_head(in, head) ? head.version : 0;
 }
 
 }  // namespace
@@ -86,6 +95,10 @@ void LaneDeviceStates::observe_request(Draft& draft, const StateUpdate& update,
 }
 
 void LaneDeviceStates::write(Draft& draft, UnitDraft& unit) {
+  NARU_INVARIANT(!draft.is_unreadable && !draft.state.is_too_large());
+  const Bytes* const stored = rows_.latest(draft.lane, {DeviceRowKind::state, draft.device});
+  // A write since open() would be lost, and a device would ignore the repeated version.
+  NARU_INVARIANT(version_in_row(stored) <= draft.state.version);
   ++draft.state.version;
   draft.state.updated_at = context_.wall;
   write_fitness(draft, unit);

@@ -12,6 +12,7 @@
 #include "broker/session/leader/lane_streams.hpp"
 #include "broker/session/publish/publisher.hpp"
 #include "broker/session/topics/device_topics.hpp"
+#include "storage/base/invariant.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -88,6 +89,7 @@ void LanePresence::mark_lost(const LaneState& lane, PresenceRow& row) const {
 }
 
 void LanePresence::record(LaneState& lane, BytesView device, const PresenceRow& row) {
+  NARU_INVARIANT(row.connected || row.last_seen >= row.connected_at);
   UnitDraft unit{context_.units};
   rows_.put(lane, {DeviceRowKind::presence, device}, storage::encode_row(row), unit);
   const Bytes& stream = context_.settings.fleet.presence_stream;
@@ -170,6 +172,7 @@ void LanePresence::on_report(const hop::StreamAppend& report) {
 }
 
 void LanePresence::put_alone(LaneState& lane, BytesView device, const PresenceRow& row) {
+  NARU_INVARIANT(!row.connected);  // A connection needs the event of record().
   UnitDraft unit{context_.units};
   rows_.put(lane, {DeviceRowKind::presence, device}, storage::encode_row(row), unit);
   unit.submit(false);

@@ -4,6 +4,7 @@
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "broker/session/leader/lane_shard.hpp"
+#include "storage/base/invariant.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -52,6 +53,7 @@ TagVerdict change_lane_tags(LaneShard& lanes, LaneFleet& fleet, const TagBatch& 
     context.output.answered.push_back({request, !can_store});
     return verdict;
   }
+  NARU_INVARIANT(encoded.size() == batch.changes.size());  // All changes or none.
   context.notify(&DeviceEvents::flush);
   UnitDraft unit{context.units};
   // An unchanged row is written too, because the write that it equals may still fail.

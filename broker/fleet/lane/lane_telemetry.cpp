@@ -8,6 +8,7 @@
 #include "broker/fleet/device/report.hpp"
 #include "broker/fleet/lane/state_merge.hpp"
 #include "broker/session/leader/lane_streams.hpp"
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 
@@ -75,6 +76,7 @@ LaneTelemetry::OpenDocuments::iterator LaneTelemetry::open(BytesView device) {
   if (const auto found = open_.find(device); found != open_.end()) return found;
   if (open_.size() == open_max) flush();
   const auto added = open_.emplace(device, OpenDocument{states_.open(device)}).first;
+  NARU_INVARIANT(open_.size() <= open_max);
   LaneDeviceStates::Draft& draft = added->second.draft;
   draft.device = added->first;
   added->second.bytes = draft.state.bytes();
@@ -185,6 +187,8 @@ LaneTelemetry::MergeResult LaneTelemetry::merge(const hop::StreamAppend& append,
 void LaneTelemetry::write(OpenDocuments::iterator document) {
   const auto taken = open_.extract(document);
   auto& [draft, bytes, changes, replies] = taken.mapped();
+  NARU_INVARIANT(draft.state.bytes() <=
+                 bytes);  // merge_samples() skips the check of the size by it.
   UnitDraft unit{context_.units};
   if (changes != 0) {
     draft.state.version += changes - 1;  // The write counts the last one.

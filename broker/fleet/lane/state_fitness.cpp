@@ -1,6 +1,7 @@
 // broker/fleet/lane/state_fitness.cpp
 #include "broker/fleet/lane/state_fitness.hpp"
 
+#include "storage/base/invariant.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -76,6 +77,7 @@ void StateFitness::note_clock(BytesView device, const Evidence& evidence) {
   }
   if (noted_.size() < clocks_logged_max && noted_.emplace(device).second)
     unlogged_.emplace_back(device);
+  NARU_INVARIANT(unlogged_.size() <= noted_.size());
 }
 
 }  // namespace naru::broker

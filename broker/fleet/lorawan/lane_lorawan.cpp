@@ -11,6 +11,7 @@
 #include "broker/session/leader/lane_commands.hpp"
 #include "broker/session/leader/lane_outboxes.hpp"
 #include "broker/session/publish/publisher.hpp"
+#include "storage/base/invariant.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -191,6 +192,8 @@ void LaneLorawan::send_downlink(LaneState& lane, const CommandRow& command, Lora
   view.qos = 1;
   view.topic = topic;
   view.payload = payload;
+  NARU_INVARIANT(!has_left(lane, command));  // A device cannot recognize a repeated downlink.
+  NARU_INVARIANT(row.downlinks.size() < LorawanRow::downlinks_max && !row.application.empty());
   row.downlinks.push_back({command.id, command.created_at});
   UnitDraft unit{context_.units};
   rows_.put(lane, lorawan_row_name(command.device), storage::encode_row(row), unit);

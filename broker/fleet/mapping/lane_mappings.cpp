@@ -9,6 +9,7 @@
 #include "broker/session/hop/state_request.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "storage/base/features_5.hpp"
+#include "storage/base/invariant.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -190,6 +191,8 @@ void LaneMappings::on(const hop::RecipientAnswer& answer) {
     commands_.stop(lane, *earlier, CommandState::expired,
                    "it was sent, and no result came before the next command");
   }
+  NARU_INVARIANT(state_of(*commands_.latest(lane, answer.device, answer.id)) ==
+                 CommandState::queued);
   devices_[id][answer.device] = {{}, answer.id, mapping, answer.connection};
   commands_.step(lane, answer.device, answer.id, CommandState::sent, true);
 }
@@ -232,6 +235,10 @@ void LaneMappings::write(LaneState& lane, const CommandRow& command, ConnectionI
                      "it was not sent: its guard, sender or mapping changed at the last moment");
     return;
   }
+  const CommandRow* const committed = lane.ledger().find(command.device, command.id);
+  // Without the committed step and its mark, the next leader would send the command again.
+  NARU_INVARIANT(committed != nullptr && state_of(*committed) >= CommandState::sent &&
+                 find_mark(command) != nullptr);
   const Bytes payload = mapping_of(command)->payload_of(*send).value();
   storage::MessageView view;
   view.stamp.received_at = context_.wall;
