@@ -145,10 +145,12 @@ AlertEvent forced_alert_event(BytesView alert, BytesView device, EventKind kind,
   return {Bytes{alert}, Bytes{device}, kind, at, json.finish(), {}, 0, is_late};
 }
 
+// An alert can have opened without its `for`: by another version of its definition, or by a gap.
 void pass_alert_time(DefinitionStep& step) {
-  if (auto lasted = step.take_lasted())
-    raise_alert(step, lasted->since, lasted->deadline(step.definition().for_ms),
-                std::move(lasted->values), std::move(lasted->measured));
+  auto lasted = step.take_lasted();
+  if (!lasted || find_open_alert(step) != step.watch.alerts.open.end()) return;
+  raise_alert(step, lasted->since, lasted->deadline(step.definition().for_ms),
+              std::move(lasted->values), std::move(lasted->measured));
 }
 
 // If both conditions hold, the alert stays open. Otherwise every sample would toggle it.

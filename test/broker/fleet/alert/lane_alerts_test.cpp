@@ -75,6 +75,21 @@ TEST_CASE("a report that changes no alert is one record", "[alert]") {
   CHECK(bench.records == 1);
 }
 
+TEST_CASE("an alert that an outdated definition has raised is not raised again", "[alert]") {
+  const AlertDefinition outdated{"low", "battery < 20"};
+  const AlertDefinition edited{.name = "low", .when = "battery < 20", .for_ms = 10'000};
+  AlertBench bench{{edited}};
+  bench.report(low);
+  CHECK(bench.pass(1).empty());
+  bench.define({outdated}, false);  // As on a new leader that has not learned of the edit.
+  bench.report(R"({"battery":9})");
+  CHECK(bench.pass(1) == "+");
+  bench.define({edited});
+  CHECK(bench.pass(30).empty());
+  bench.report(high);
+  CHECK(bench.pass(1) == "-");
+}
+
 TEST_CASE("the events of a report fail and commit with it", "[alert]") {
   AlertBench bench{{{"a", "battery < 20"}, {"b", "battery < 30"}}};
   ClusterView view;
