@@ -171,6 +171,7 @@ void ShadowIndex::note_created(BytesView name, WallMillis now) {
 
 void ShadowIndex::note_deleted(BytesView name, std::uint64_t version, WallMillis now) {
   remove(name, now);
+  if (version == 0) return;  // Its row could not be decoded. Such an entry would list the shadow.
   const auto is_deleted = [](const Entry& entry) { return entry.deleted_version != 0; };
   if (static_cast<std::size_t>(std::ranges::count_if(entries_, is_deleted)) >= deleted_max) {
     entries_.erase(std::ranges::find_if(entries_, is_deleted));
