@@ -256,6 +256,25 @@ TEST_CASE("Silence of the remote broker ends the connection, pings prevent it", 
   CHECK(event.text == "the remote broker exceeded the keep alive");
 }
 
+TEST_CASE("An outage says whether another attempt can help", "[bridge]") {
+  Stage stage{settings_with({"a out"})};
+  stage.join();
+  const auto take_fault_and_dial = [&stage] {
+    BridgeEvent event;
+    REQUIRE(stage.core.next_event(event));
+    stage.now = stage.core.next_deadline();
+    stage.core.on_time(stage.now);
+    return event.fault;
+  };
+  stage.core.on_lost(Side::remote, "connection closed by the peer", stage.now);
+  CHECK(take_fault_and_dial() == BridgeFault::none);
+  stage.core.on_lost(Side::remote, "TLS: certificate verify failed", stage.now);
+  CHECK(take_fault_and_dial() == BridgeFault::certificate);
+  stage.core.on_open(Side::remote, stage.now);
+  stage.connack(Side::remote, false, {.reason = ReasonCode::not_authorized});
+  CHECK(take_fault_and_dial() == BridgeFault::rejected);
+}
+
 TEST_CASE("A bridge goes on to its next address, and back to the first", "[bridge]") {
   BridgeSettings settings = settings_with({"a out"});
   settings.addresses = 2;
