@@ -52,7 +52,7 @@ add_library(naru_simulation STATIC
   simulation.cpp
   stream_check.cpp)
 target_link_libraries(naru_simulation
-  PUBLIC naru_test_support broker_replication cluster_links cluster_membership)
+  PUBLIC naru_test_support broker_replication broker_start cluster_links cluster_membership)
 target_precompile_headers(naru_simulation REUSE_FROM pch_standard)
 compile_together(naru_simulation lane_copy.cpp member_story.cpp member_sim.cpp)
 set_target_properties(naru_simulation PROPERTIES UNITY_BUILD_BATCH_SIZE 12)

@@ -62,6 +62,11 @@ ModelCommitter::ModelCommitter(FaultKv& disk, std::uint64_t first_number, std::s
                                Rng rng)
     : disk_(disk), next_number_(first_number), sources_(sources), rng_(rng) {}
 
+void ModelCommitter::write_through(KvStore& store, std::function<void(Batch&)> add_rows) {
+  layer_ = &store;
+  add_rows_ = std::move(add_rows);
+}
+
 void ModelCommitter::submit(std::size_t source, std::vector<CommitUnit>&& units) {
   for (CommitUnit& unit : units) sources_[source].waiting.push_back(std::move(unit));
 }
@@ -77,17 +82,19 @@ std::vector<ModelCommitter::Outcomes> ModelCommitter::step(Instant now, Duration
                                                            Duration delay) {
   if (!members_.empty()) {
     if (now < synced_at_) return {};
+    if (layer_ != nullptr) write_batch();
     if (!no_space_) disk_.sync();
     return answer();
   }
   if (idle()) return {};
-  write_batch();
+  gather_batch();
+  if (layer_ == nullptr) write_batch();
   const auto longest = static_cast<std::uint64_t>(sync_time.count()) + 1;
   synced_at_ = now + delay + Duration{static_cast<std::int64_t>(rng_.below(longest))};
   return {};
 }
 
-void ModelCommitter::write_batch() {
+void ModelCommitter::gather_batch() {
   std::size_t waiting = 0;
   for (const Source& source : sources_) waiting += source.waiting.size();
   std::size_t wanted = rng_.chance(0.2) ? 1 : 1 + rng_.below(waiting);
@@ -105,8 +112,13 @@ void ModelCommitter::write_batch() {
   for (const Member& member : members_) {
     if (!member.failed) batch_.add(member.unit, member.source);
   }
+}
+
+void ModelCommitter::write_batch() {
   if (batch_.units() == 0) return;
-  const auto done = disk_.commit(batch_.encode(next_number_), Durability::written);
+  Batch& rows = batch_.encode(next_number_);
+  if (add_rows_) add_rows_(rows);
+  const auto done = (layer_ != nullptr ? *layer_ : disk_).commit(rows, Durability::written);
   no_space_ = !done;
   if (done) {
     next_number_ += batch_.entries();
@@ -144,7 +156,12 @@ void ModelCommitter::commit(const std::vector<std::pair<std::size_t, CommitUnit>
   next_number_ += batch.entries();
 }
 
+void ModelCommitter::crash() {
+  if (layer_ != nullptr) write_batch();
+}
+
 std::set<ModelCommitter::Kept> ModelCommitter::crash_by_lanes() {
+  NARU_CHECK(layer_ == nullptr);
   std::set<Kept> told;
   for (const Member& member : members_) {  // Written already, and waiting for the sync.
     if (member.failed || no_space_) continue;

@@ -10,6 +10,7 @@
 
 #include <compare>
 #include <deque>
+#include <functional>
 #include <set>
 #include <vector>
 
@@ -25,6 +26,10 @@ class ModelCommitter {
   using Outcomes = std::vector<storage::CommitOutcome>;
 
   ModelCommitter(storage::FaultKv& disk, std::uint64_t first_number, std::size_t sources, Rng rng);
+
+  // Makes the commits go through `store`, a layer above the disk that must outlive this object.
+  // As with RocksDB, readers then see a batch only after its sync. `add_rows` is called for each.
+  void write_through(storage::KvStore& store, std::function<void(storage::Batch&)> add_rows);
 
   void submit(std::size_t source, std::vector<storage::CommitUnit>&& units);
   void resume(std::size_t source) { sources_[source].failing = false; }
@@ -43,6 +48,8 @@ class ModelCommitter {
     auto operator<=>(const Kept&) const = default;
   };
   std::set<Kept> crash_by_lanes();
+  // The process dies. The batch that waits for its sync is written, and a power loss can undo that.
+  void crash();
 
  private:
   struct Source {
@@ -55,11 +62,14 @@ class ModelCommitter {
     bool failed;
   };
 
+  void gather_batch();
   void write_batch();
   std::vector<Outcomes> answer();
   void commit(const std::vector<std::pair<std::size_t, storage::CommitUnit>>& units);
 
   storage::FaultKv& disk_;
+  storage::KvStore* layer_ = nullptr;  // Set by write_through().
+  std::function<void(storage::Batch&)> add_rows_;
   std::uint64_t next_number_;
   std::vector<Source> sources_;
   Rng rng_;

@@ -96,25 +96,25 @@ void SimNode::recover_lanes(std::uint64_t node, Instant now) {
         return hop.has_value();
       }};
   if (replication_) replication_->recovery().adapt(target);
-  const auto recovered = recover(disk_, target);
+  const auto recovered = recover(rows(), target);
   NARU_CHECK(recovered.has_value());
   recovered_ = *recovered;
   horizon_.begin();
   if (replication_) {
-    storage::Batch rows;
-    replication_->recovery().finish(recovered_, options_.is_restored, rows);
+    storage::Batch first;
+    replication_->recovery().finish(recovered_, options_.is_restored, first);
     replication_->recovery().date_streams(store_time_of(now));
-    NARU_CHECK(disk_.commit(rows, storage::Durability::synced).has_value());
+    NARU_CHECK(disk_.commit(first, storage::Durability::synced).has_value());
     return;
   }
-  if (options_.is_restored) skip_restored_offsets(disk_, target, wall(now));
+  if (options_.is_restored) skip_restored_offsets(rows(), target, wall(now));
   storage::Horizon unused;
   FilterIndex ignored;
   for (LaneId lane = 0; lane < cluster::lane_count; ++lane) followers_.emplace_back(lane);
   const RecoveryTarget copy{[&](LaneId lane) -> LaneState& { return followers_[lane]; },
                             [](BytesView, std::uint64_t, const storage::MessageRef&) {}, ignored,
                             unused, target.leads};
-  NARU_CHECK(recover(disk_, copy).has_value());
+  NARU_CHECK(recover(rows(), copy).has_value());
   for (const auto& shard : shards_) {
     shard->lanes().on_applied = [this](const storage::Record& record) { follow(record); };
   }
@@ -124,6 +124,10 @@ void SimNode::start(Instant at) {
   const Instant now = now_ = options_.clock.local(at);
   const auto node = storage::begin_incarnation(disk_, node_id << 16 | options_.member);
   NARU_CHECK(node.has_value());
+  NARU_CHECK(store_.erasures.load(disk_).has_value());
+  const std::size_t tail_bytes = options_.machine != nullptr ? options_.machine->tail_bytes : 0;
+  store_.layers = std::move(open_store_layers(disk_, tail_bytes, store_.erasures, {}).value());
+  storage::note_wall(store_.clock, own_store(now), wall(now));
   if (options_.member != 0) start_peers();
   for (std::size_t i = 0; i < options_.rules.size(); ++i) {
     for (const Bytes& filter : options_.rules[i].from) {
@@ -149,9 +153,11 @@ void SimNode::start(Instant at) {
   recover_lanes(node->node, now);
   const std::size_t sources = options_.shards + (options_.file != nullptr ? 1u : 0u);
   committer_.emplace(disk_, recovered_.next_journal_number, sources, rng_.fork());
+  if (options_.machine != nullptr) committer_->write_through(*store_.layers.erasing, {});
   if (replication_) {
-    replica_reader_ =
+    store_.replica_rows =
         std::make_unique<ReplicaReader>(disk_, replication_->recovery().context.tails);
+    store_.replica_reader = std::make_unique<ErasingStore>(*store_.replica_rows, store_.erasures);
     replication_->start(disk_, options_.file->directory);
   }
   if (options_.file != nullptr && !replication_) make_moves(node->node, node->incarnation);
@@ -413,6 +419,7 @@ bool SimNode::idle() const {
 }
 
 void SimNode::crash(bool by_lanes) {
+  committer_->crash();
   if (by_lanes && !replication_) committer_->crash_by_lanes();  // Replicas write whole batches.
 }
 

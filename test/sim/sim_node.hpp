@@ -24,6 +24,8 @@
 #include "broker/session/peer/route_sync.hpp"
 #include "broker/session/state/recovery.hpp"
 #include "broker/shard/shard_core.hpp"
+#include "broker/start/store_layers.hpp"
+#include "storage/tables/clock_row.hpp"
 #include "storage/tables/horizon.hpp"
 #include "test/sim/link_ends.hpp"
 #include "test/sim/model_committer.hpp"
@@ -75,8 +77,12 @@ class SimNode final : private broker::LivenessHost {
   void skip(Millis time) { options_.clock.skipped += time; }  // See SimClock::skipped.
   // Returns the store as readers of streams must see it.
   const storage::KvStore& reader() const {
-    return replica_reader_ ? *replica_reader_ : static_cast<const storage::KvStore&>(disk_);
+    return store_.replica_reader ? *store_.replica_reader : *store_.layers.erasing;
   }
+  broker::ErasureIndex& erasures() { return store_.erasures; }
+  storage::PackingStore& rows() { return *store_.layers.rows; }  // As NodeStore::rows.
+  // What the wall clock showed at which store time, as NodeStore::clock.
+  const storage::ClockRow& clock_row() const { return store_.clock; }
 
   // ---- other nodes, as NodeCluster has them ----
   static cluster::NodeId id_of(broker::MemberNumber member);
@@ -204,6 +210,13 @@ class SimNode final : private broker::LivenessHost {
   storage::FaultKv& disk_;
   SimNodeOptions options_;
   Rng rng_;
+  struct Store {
+    broker::ErasureIndex erasures;
+    broker::StoreLayers layers;
+    std::unique_ptr<storage::KvStore> replica_rows;
+    std::unique_ptr<broker::ErasingStore> replica_reader;  // Of `replica_rows`.
+    storage::ClockRow clock;
+  } store_;
   storage::Horizon horizon_;
   // Pages of three entries, of which some cannot be written.
   MemoryPages queue_pages_{3 * broker::QueueEntries::stored_entry_bytes, 7};
@@ -224,7 +237,6 @@ class SimNode final : private broker::LivenessHost {
   std::optional<ModelCommitter> committer_;
   std::unique_ptr<SimMoves> moves_;
   std::unique_ptr<SimReplication> replication_;
-  std::unique_ptr<storage::KvStore> replica_reader_;
   broker::Recovered recovered_;
   struct Counts {
     std::uint64_t connections = 0, turns = 0;

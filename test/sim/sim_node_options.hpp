@@ -29,7 +29,15 @@ struct SimClock {
   }
 };
 
+// What a machine keeps besides the store, from one run of its node to the next.
+struct SimMachine {
+  std::size_t tail_bytes = 0;  // Of the PackingStore of a single node.
+};
+
 struct SimNodeOptions {
+  // If it is set, the node commits through the layers of its store, as narud does. Its lanes then
+  // cannot survive a crash one by one.
+  SimMachine* machine = nullptr;
   SimClock clock;
   broker::ShardSettings settings;  // node, incarnation, shard and shards are filled in.
   std::uint16_t shards = 2;

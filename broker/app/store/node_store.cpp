@@ -12,6 +12,7 @@
 #include "broker/bridge/topic_rule.hpp"
 #include "broker/config/cluster_keys.hpp"
 #include "broker/net/socket/descriptor_reserve.hpp"
+#include "broker/start/store_layers.hpp"
 #include "broker/text/digest.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/log.hpp"
@@ -390,15 +391,11 @@ Result<void> take_store(const Config& config, NodeStore& store,
   auto opened = storage::RocksKv::open(options);
   if (!opened) return opened.error();
   store.kv = std::move(*opened);
-  const std::size_t tail_bytes = tail_bytes_of(config, store.node.format_version());
-  store.rows = std::make_unique<storage::PackingStore>(*store.kv, tail_bytes);
-  auto loaded = store.rows->load();
-  if (loaded && tail_bytes == 0)
-    loaded = store.rows->drain();  // A single node has founded a cluster.
-  if (!loaded) return loaded;
-  store.erasures.kv = std::make_unique<ErasingStore>(*store.rows, store.erasures.index);
-  const auto committed = store.erasures.kv->commit(store.first_rows, storage::Durability::synced);
-  if (!committed) return committed;
+  auto layers = open_store_layers(*store.kv, tail_bytes_of(config, store.node.format_version()),
+                                  store.erasures.index, store.first_rows);
+  if (!layers) return layers.error();
+  store.rows = std::move(layers->rows);
+  store.erasures.kv = std::move(layers->erasing);
   return mark_running(config.persistence_location, config.durability);
 }
 

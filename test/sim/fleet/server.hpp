@@ -50,6 +50,7 @@ class Server {
   const std::string name;
   bool is_edge = false;  // It is not part of the fleet's broker, such as a Pi in a car.
   storage::FaultKv disk;
+  SimMachine machine;
   SimClusterFile file;
   SimNodeOptions options;
   std::vector<broker::StreamConfig> streams;

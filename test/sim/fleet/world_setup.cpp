@@ -53,6 +53,7 @@ void World::add_servers() {
   const std::uint32_t beat_ms = rng_.chance(0.5) ? 20 : 0;
   for (broker::MemberNumber number = 1; number <= count; ++number) {
     Server& server = server_of(number);
+    server.machine.tail_bytes = 0;
     server.file.directory = directory;
     server.options.file = &server.file;
     server.options.member = number;
@@ -88,6 +89,8 @@ Server& World::add_edge(const std::string& name) {
   server.is_edge = true;
   server.sync_time = rng.chance(0.2) ? Millis{50} : Millis{3};
   server.options.shards = static_cast<std::uint16_t>(1 + rng.below(2));
+  server.options.machine = &server.machine;
+  server.machine.tail_bytes = rng.chance(0.5) ? 4'000 : 100'000;  // A small value makes packs.
   server.options.settings.planted = options_.planted;
   server.options.settings.fleet.devices_per_lane = 100;
   server.options.settings.fleet.device_retention = 90 * day_ms;
