@@ -187,8 +187,7 @@ LaneTelemetry::MergeResult LaneTelemetry::merge(const hop::StreamAppend& append,
 void LaneTelemetry::write(OpenDocuments::iterator document) {
   const auto taken = open_.extract(document);
   auto& [draft, bytes, changes, replies] = taken.mapped();
-  NARU_INVARIANT(draft.state.bytes() <=
-                 bytes);  // merge_samples() skips the check of the size by it.
+  NARU_INVARIANT(draft.state.bytes() <= bytes);  // merge_samples() relies on this bound.
   UnitDraft unit{context_.units};
   if (changes != 0) {
     draft.state.version += changes - 1;  // The write counts the last one.
