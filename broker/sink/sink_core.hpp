@@ -5,7 +5,7 @@
 //
 // Sans-IO:    outcomes and time go in; next() says what to do, until it says nothing.
 // Lives on:   the sink's thread. Not thread-safe.
-// Owned by:   its edge (broker/sink/link/sink_link.hpp) or a test.
+// Owned by:   SinkDriver (broker/sink/sink_driver.hpp) or a test.
 // Bounded by: records_max and bytes_max, sent and not yet behind the committed offset.
 //
 //   connecting --on_ready()--> delivering --nothing moves, or a failure--> stalled

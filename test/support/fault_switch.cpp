@@ -3,6 +3,7 @@
 #include "storage/base/fault_switch.hpp"
 
 #include "broker/session/context/planted_fault.hpp"
+#include "broker/sink/sink_driver.hpp"
 #include "cluster/membership/settings.hpp"
 #include "cluster/raft/settings.hpp"
 
@@ -12,6 +13,7 @@ template <class Fault>
 FaultSwitch<Fault>::FaultSwitch(Fault fault) : fault_(fault) {}
 
 template FaultSwitch<broker::PlantedFault>::FaultSwitch(broker::PlantedFault);
+template FaultSwitch<broker::SinkFault>::FaultSwitch(broker::SinkFault);
 template FaultSwitch<cluster::PlantedFault>::FaultSwitch(cluster::PlantedFault);
 template FaultSwitch<cluster::raft::Fault>::FaultSwitch(cluster::raft::Fault);
 

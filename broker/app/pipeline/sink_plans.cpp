@@ -93,8 +93,11 @@ FileSettings file_settings(const SinkConfig& one, const SinkNode& node) {
 }
 
 SinkLink::Plan plan_of(const SinkConfig& one, const SinkNode& node) {
-  SinkLink::Plan plan{{one.name, one.from}, std::string{kind_of(one).name}, {},
-                      settings_of(one),     SinkRecords{std::nullopt},      {}};
+  SinkLink::Plan plan{{.identity = {one.name, one.from},
+                       .kind = std::string{kind_of(one).name},
+                       .target = {},
+                       .settings = settings_of(one),
+                       .records = SinkRecords{std::nullopt}}};
   if (!one.refusal.empty()) {
     plan.make_target = [](io_context&, SinkTargetOwner&, const SinkBatches&) {
       return std::make_unique<RefusedTarget>();
@@ -107,7 +110,7 @@ SinkLink::Plan plan_of(const SinkConfig& one, const SinkNode& node) {
       plan.records = kafka_records(one);
       plan.make_target = kafka_maker(one, node.id);
       if (!node.is_replicated || !one.exactly_once) break;
-      plan.node = node.id;
+      plan.fenced_writer = node.id;
       plan.make_former = [one = std::make_shared<SinkConfig>(one)](
                              io_context& context, SinkTargetOwner& owner, std::uint64_t former) {
         return kafka_maker(*one, former)(context, owner, {});

@@ -27,6 +27,11 @@ enum class PlantedFault : std::uint8_t {
   job_without_guard,   // A job is handed out although its guard fails.
   ignore_late_reply,   // A device's final reply does not replace `expired`.
 
+  // Of sinks.
+  skip_sink_backlog,       // A sink that starts continues at the end of each lane.
+  ignore_target_position,  // An exactly-once sink resends what its target says that it has.
+  skip_writer_fence,       // A new leader's sink does not ask what the former writer has sent.
+
   // Of a node in a cluster.
   ack_spooled_early,      // A publish for a node that is away is acknowledged before it is on disk.
   overtake_spooled,       // What is new for such a node does not wait behind what it is owed.

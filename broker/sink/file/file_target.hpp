@@ -8,7 +8,7 @@
 //
 // After a rewind of the sink, its id follows the last number: ...-1-r77.ndjson.
 //
-// Edge: files. Lives on the sink's thread. Owned by SinkLink.
+// Edge: files. Lives on the sink's thread. Owned by SinkDriver.
 // Bounded by: parts_max parts at a time; a part by rotate_size and what may be under way.
 //
 // Nothing is missing and nothing is there twice, whenever the process ends, since two things hold:
@@ -27,8 +27,8 @@
 
 #include "broker/sink/file/compressed_file.hpp"
 #include "broker/sink/file/orphan_parts.hpp"
-#include "broker/sink/link/sink_target.hpp"
 #include "broker/sink/sink_format.hpp"
+#include "broker/sink/sink_target.hpp"
 #include "storage/base/clock.hpp"
 
 namespace naru::broker {

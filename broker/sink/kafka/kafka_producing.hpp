@@ -8,9 +8,9 @@
 #include <optional>
 
 #include "broker/sink/kafka/kafka_client.hpp"
-#include "broker/sink/link/sink_target.hpp"
 #include "broker/sink/sink_core.hpp"
 #include "broker/sink/sink_record.hpp"
+#include "broker/sink/sink_target.hpp"
 
 namespace naru::broker {
 

@@ -2,8 +2,8 @@
 //
 // KafkaTarget sends records to the topics of a Kafka cluster with librdkafka's idempotent producer.
 //
-// Edge. Lives on the sink's thread. Owned by SinkLink. Bounded by what its owner sends before it is
-// told of it.
+// Edge. Lives on the sink's thread. Owned by SinkDriver. Bounded by what its owner sends before it
+// is told of it.
 //
 // librdkafka decides nothing: it never gives a record up (message.timeout.ms=0), nor goes on behind
 // one that was refused (enable.gapless.guarantee), so that the order of a key cannot turn round.

@@ -5,7 +5,7 @@
 // they reach in each lane. A new one reads that back.
 //
 // Edge. Lives on the sink's thread, which it holds for a tenth of a second at most while Kafka does
-// not answer. Owned by SinkLink.
+// not answer. Owned by SinkDriver.
 // Bounded by what its owner sends before it is told of it: that is in memory twice.
 //
 //   joining -> reading -> idle -> sending -> marking -> committing -> idle

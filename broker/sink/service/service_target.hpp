@@ -4,8 +4,8 @@
 // sink's thread, queues it for the connection of its key, and runs each connection's blocking
 // request on a worker thread.
 //
-// Lives on the sink's thread. Owned by SinkLink. The destructor cancels the requests in flight and
-// joins the workers. Bounded by SinkSettings.
+// Lives on the sink's thread. Owned by SinkDriver. The destructor cancels the requests in flight
+// and joins the workers. Bounded by SinkSettings.
 #pragma once
 
 #include <array>
@@ -16,9 +16,9 @@
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/thread_pool.hpp>
 
-#include "broker/sink/link/sink_target.hpp"
 #include "broker/sink/service/service_transport.hpp"
 #include "broker/sink/service/sink_service.hpp"
+#include "broker/sink/sink_target.hpp"
 
 namespace naru::broker {
 

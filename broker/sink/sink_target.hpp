@@ -1,10 +1,10 @@
-// broker/sink/link/sink_target.hpp
+// broker/sink/sink_target.hpp
 //
 // SinkTarget is where the records of a sink go: a Kafka cluster, a directory of files. Its owner
 // makes one, sends, and destroys it to give up at once whatever is under way.
 //
-// Interface between edges. Lives on the sink's thread, where its owner is told everything, and
-// never from within send(). Owned by SinkLink.
+// An interface. Lives on the sink's thread, where its owner is told everything, and
+// never from within send(). Owned by SinkDriver.
 #pragma once
 
 #include "broker/sink/sink_core.hpp"

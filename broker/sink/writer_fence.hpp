@@ -1,4 +1,4 @@
-// broker/sink/link/writer_fence.hpp
+// broker/sink/writer_fence.hpp
 //
 // WriterFence keeps a Kafka sink exactly-once when a replicated lane changes its leader.
 //
@@ -7,7 +7,7 @@
 // node's producer, it initializes that node's transactional id. This ends the open transaction,
 // makes Kafka reject whatever that producer still sends, and yields the offsets that Kafka has.
 //
-// Used on the sink's thread. Owned by SinkLink. Fences one node at a time.
+// Used on the sink's thread. Owned by SinkDriver. Fences one node at a time.
 #pragma once
 
 #include <functional>
@@ -15,28 +15,17 @@
 #include <memory>
 #include <vector>
 
-#include <boost/asio/io_context.hpp>
-#include <boost/asio/steady_timer.hpp>
-
-#include "broker/sink/link/sink_target.hpp"
+#include "broker/sink/sink_host.hpp"
 
 namespace naru::broker {
 
 class WriterFence final : private SinkTargetOwner {
  public:
-  // Makes a target with the transactional id of that node.
-  using MakeFormer = std::function<std::unique_ptr<SinkTarget>(
-      boost::asio::io_context& context, SinkTargetOwner& owner, std::uint64_t node)>;
-  struct Calls {
-    MakeFormer make_former;
-    // Calls `then` on the sink's thread, whether or not the claims were committed.
-    std::function<void(std::vector<SinkClaim> claims, std::function<void()> then)> commit;
-    std::function<void()> look_again;
-    std::function<void(BytesView why)> warn;
-  };
+  // Calls `then` on the sink's thread, whether or not the claims were committed.
+  using Commit = std::function<void(std::vector<SinkClaim> claims, std::function<void()> then)>;
 
-  WriterFence(boost::asio::io_context& context, std::uint64_t node, Calls calls, Rng rng)
-      : context_(context), calls_(std::move(calls)), rng_(rng), writer_{node, 0}, timer_(context) {}
+  WriterFence(SinkLoop& loop, std::uint64_t node, Commit commit, Rng rng)
+      : loop_(loop), commit_(std::move(commit)), rng_(rng), writer_{node, 0} {}
 
   // This node's target has been replaced, and has not initialized its transactions yet.
   void on_target_opened() { is_initialized_ = false; }
@@ -60,8 +49,8 @@ class WriterFence final : private SinkTargetOwner {
   void on_refused(SinkPlace, Refusal, BytesView) override {}
   void on_told() override;
 
-  boost::asio::io_context& context_;
-  const Calls calls_;
+  SinkLoop& loop_;
+  const Commit commit_;
   Rng rng_;
   SinkWriter writer_;
   bool is_initialized_ = false;
@@ -69,7 +58,6 @@ class WriterFence final : private SinkTargetOwner {
   std::vector<SinkLane> claiming_;  // As they were before the fence. Empty when idle.
   std::optional<std::vector<SinkPlace>> former_marks_;
   Bytes failure_;
-  boost::asio::steady_timer timer_;
   std::unique_ptr<SinkTarget> former_;
 };
 

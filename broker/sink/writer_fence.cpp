@@ -1,8 +1,10 @@
-// broker/sink/link/writer_fence.cpp
-#include "broker/sink/link/writer_fence.hpp"
+// broker/sink/writer_fence.cpp
+#include "broker/sink/writer_fence.hpp"
 
 #include <algorithm>
 #include <utility>
+
+#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 namespace {
@@ -34,7 +36,8 @@ void WriterFence::screen(std::vector<SinkLane>& lanes) {
     return claim(own_marks_);
   }
   claiming_ = std::move(by_former.begin()->second);
-  former_ = calls_.make_former(context_, *this, by_former.begin()->first);
+  NARU_INVARIANT(former_ == nullptr);
+  former_ = loop_.make_former(*this, by_former.begin()->first);
 }
 
 void WriterFence::on_told() {
@@ -42,7 +45,7 @@ void WriterFence::on_told() {
     claim(*former_marks_);
     former_marks_.reset();
   } else if (!failure_.empty()) {
-    calls_.warn(failure_);
+    loop_.on_fence_failed(failure_);
     finish_after(Millis{static_cast<std::int64_t>(rng_.below(fence_retry_ms_max))});
   } else {
     return;
@@ -52,6 +55,7 @@ void WriterFence::on_told() {
 }
 
 void WriterFence::claim(const std::vector<SinkPlace>& marks) {
+  NARU_INVARIANT(!claiming_.empty() && writer_.producer != 0);
   std::vector<SinkClaim> claims;
   for (const SinkLane& lane : claiming_) {
     const auto mark = std::ranges::find(marks, lane.lane, &SinkPlace::lane);
@@ -62,15 +66,13 @@ void WriterFence::claim(const std::vector<SinkPlace>& marks) {
                       lane.writer.producer,
                       writer_});
   }
-  calls_.commit(std::move(claims), [this] { finish_after(Duration{0}); });
+  commit_(std::move(claims), [this] { finish_after(Duration{0}); });
 }
 
 void WriterFence::finish_after(Duration pause) {
-  timer_.expires_after(pause);
-  timer_.async_wait([this](const boost::system::error_code& error) {
-    if (error) return;
+  loop_.post_after(pause, [this] {
     claiming_.clear();
-    calls_.look_again();
+    loop_.wake();
   });
 }
 
