@@ -8,8 +8,7 @@
 #include <utility>
 
 #include "broker/net/http/json_text.hpp"
-#include "broker/session/leader/lane_streams.hpp"
-#include "broker/shard/shard_core.hpp"
+#include "broker/shard/sink_calls.hpp"
 #include "storage/base/log.hpp"
 #include "storage/tables/meta.hpp"
 #include "storage/tables/schema.hpp"
@@ -56,24 +55,9 @@ void commit_in_lanes(const Shards& shards, const SinkIdentity& sink, const std::
     Shard* const edge = shards[shard].get();
     edge->post([all, edge, sink, put, here = std::move(here)](ShardCore& core) {
       const std::uint64_t request = edge->expect_answer([all](bool failed) { all->add({failed}); });
-      LaneStreams& streams = core.lanes().streams();
-      if (!(streams.*put)(sink.stream, sink.name, here, request)) edge->answer_now(request);
+      if (!put(core, sink, here, request)) edge->answer_now(request);
     });
   }
-}
-
-// Returns the positions to store for the lanes that the sink has none in. Records that retention
-// deletes from there on count as lost. A single node waits for its first record, because a store
-// with rows cannot join a cluster.
-std::vector<SinkClaim> starting_positions(const std::vector<SinkLane>& lanes, bool is_replicated) {
-  const auto had_records = [](const SinkLane& lane) { return lane.end > 1; };
-  if (!is_replicated && std::ranges::none_of(lanes, had_records)) return {};
-  std::vector<SinkClaim> starts;
-  for (const SinkLane& lane : lanes) {
-    if (lane.next == 0)
-      starts.push_back({{lane.lane, lane.first, lane.rewind}, lane.writer.producer, lane.writer});
-  }
-  return starts;
 }
 
 // Returns true if `next` continues the unfinished files of the file sink `one`.
@@ -263,15 +247,11 @@ void Sinks::look_at_lanes(const SinkIdentity& sink,
     Shard* const edge = shard.get();
     edge->post([this, edge, all, sink, waits = awaits_pauses_.load()](ShardCore& core) {
       if (waits) return all->add({});
-      LaneStreams& streams = core.lanes().streams();
-      std::vector<SinkLane> lanes = streams.sink_lanes(sink.stream, sink.name);
-      for (SinkLane& lane : lanes)
-        lane.marks_runs = core.settings().cluster.supports(feature::run_marks);
-      const std::vector<SinkClaim> starts = starting_positions(lanes, node_.is_replicated);
-      if (starts.empty()) return all->add(std::move(lanes));
-      // The sink gets the lanes afterwards, so a starting position cannot replace a later one.
-      const std::uint64_t request = edge->expect_answer([all, lanes](bool) { all->add(lanes); });
-      if (!streams.put_claims(sink.stream, sink.name, starts, request)) edge->answer_now(request);
+      SinkLook look = look_at_sink_lanes(core, sink, node_.is_replicated);
+      if (look.starts.empty()) return all->add(std::move(look.lanes));
+      const std::uint64_t request =
+          edge->expect_answer([all, lanes = std::move(look.lanes)](bool) { all->add(lanes); });
+      if (!put_sink_claims(core, sink, look.starts, request)) edge->answer_now(request);
     });
   }
 }
@@ -280,38 +260,26 @@ void Sinks::commit_offsets(const SinkIdentity& sink, std::vector<SinkPlace> offs
                            std::function<void(bool)> then) {
   // A refused sink passes expired records. Storing that would erase a lane's exactly-once writer.
   if (is_refused(sink.name)) return then(true);
-  commit_in_lanes(shards_, sink, offsets, &SinkPlace::lane, &LaneStreams::put_offsets,
+  commit_in_lanes(shards_, sink, offsets, &SinkPlace::lane, put_sink_offsets,
                   keeping(sink, std::move(then)));
 }
 
 void Sinks::commit_claims(const SinkIdentity& sink, std::vector<SinkClaim> claims,
                           std::function<void(bool)> then) {
   const auto lane_of = [](const SinkClaim& claim) { return claim.place.lane; };
-  commit_in_lanes(shards_, sink, claims, lane_of, &LaneStreams::put_claims,
-                  keeping(sink, std::move(then)));
+  commit_in_lanes(shards_, sink, claims, lane_of, put_sink_claims, keeping(sink, std::move(then)));
 }
 
 void Sinks::bury(const SinkIdentity& sink, const storage::StreamRow& row, std::uint64_t read_at,
                  const SinkCore::Bury& why, std::function<void(Burial)> then) {
-  const bool is_homeless = why.refusal == Refusal::homeless;
-  storage::StreamRow letter = row;
-  letter.note = static_cast<std::uint8_t>(is_homeless ? StreamNote::no_topic : StreamNote::refused);
-  const BytesView split = split_of(static_cast<StreamNote>(row.note), row.note_text);
-  letter.note_text = text_of(SinkNote{sink.name, sink.stream, split});
-  if (why.parts.size() < expand(row).size()) append_part_list(letter.note_text, why.parts);
-  letter.note_text.append(": ").append(why.text);
-  const LaneId lane = why.place.lane;
-  Shard* const edge = shards_[lane % shards_.size()].get();
-  edge->post([this, edge, lane, read_at, letter = std::move(letter),
+  Shard* const edge = shards_[why.place.lane % shards_.size()].get();
+  edge->post([this, edge, letter = make_sink_letter(sink, row, read_at, why),
               then = keeping(sink, std::move(then))](ShardCore& core) {
-    if (core.lanes().streams().is_erasing(lane) || erasure_serial() != read_at)
-      return then(Burial::outdated);
-    const auto refused = std::make_shared<bool>(false);
-    const std::uint64_t request = edge->expect_answer([refused, then](bool failed) {
-      then(failed || *refused ? Burial::failed : Burial::stored);
-    });
-    *refused = !core.lanes().streams().bury(lane, letter, request);
-    if (*refused) edge->answer_now(request);
+    const auto outcome = std::make_shared<Burial>();
+    const std::uint64_t request = edge->expect_answer(
+        [outcome, then](bool failed) { then(failed ? Burial::failed : *outcome); });
+    *outcome = put_sink_letter(core, *this, letter, request);
+    if (*outcome != Burial::stored) edge->answer_now(request);
   });
 }
 
