@@ -86,6 +86,8 @@ naru_library(shard)
 naru_library(shard/loop PCH shard)
 naru_library(start PCH shard)
 
+naru_library(peers)
+
 naru_library(api/call COLD PCH shard)
 naru_library(api/schema COLD)
 naru_library(api/records COLD PCH shard)

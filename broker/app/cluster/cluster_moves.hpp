@@ -18,13 +18,13 @@
 
 #include "broker/api/call/lane_control.hpp"
 #include "broker/app/cluster/lane_carrier.hpp"
-#include "broker/session/peer/peer_clock.hpp"
+#include "broker/peers/peer_hosts.hpp"
 #include "broker/session/state/recovery.hpp"
 #include "cluster/lanes/lane_moves.hpp"
 
 namespace naru::broker {
 
-class ClusterMoves final : public LaneControl {
+class ClusterMoves final : public LaneMover, public LaneControl {
  public:
   // What the cluster and the node do for it.
   struct Ways {
@@ -45,14 +45,12 @@ class ClusterMoves final : public LaneControl {
   ClusterMoves(boost::asio::io_context& context, const Clock& clock, LaneCarrier& carrier,
                Ways ways, const Start& start, const cluster::move::Kept& kept);
 
-  // Before the shards hear of it: what comes here is there when it returns.
-  void on_directory(const cluster::Directory& directory);
-  void on_peers(std::set<MemberNumber> reachable);
-  bool on_message(MemberNumber from, BytesView message, PeerClock& clock);  // False: it is none.
-  void on_time();
-  // Calls `done` when the shared subscriptions of inherited lanes exist again, with every reachable
-  // member. REQUIRES: all shards have the view in which this node leads those lanes.
-  void await_groups(std::function<void()> done);
+  // ---- LaneMover ----
+  void on_directory(const cluster::Directory& directory) override;
+  void on_peers(std::set<MemberNumber> reachable) override;
+  bool on_message(MemberNumber from, BytesView message, PeerClock& clock) override;
+  void on_time() override;
+  void await_groups(std::function<void()> done) override;
 
   // ---- LaneControl, on any thread ----
   void move(std::vector<std::uint16_t> lanes, std::uint16_t to) override;

@@ -39,7 +39,6 @@ class NodeCalls {
   void opened(const cluster::NodeId& node, Instant now);
   void lost(const cluster::NodeId& node);
   void lose_all();
-  bool is_open(const cluster::NodeId& node) const { return peers_.contains(node); }
 
   // is_coming: where there is no bulk link to it yet, there will be.
   void ask(const cluster::NodeId& node, bool is_coming, passed::Request request, Told told,

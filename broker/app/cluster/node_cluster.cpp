@@ -128,15 +128,6 @@ NodeCluster::NodeCluster(const ClusterConfig& config, Places places, NodeClock& 
       routes_(routes),
       clock_(clock),
       rng_(random_number()),
-      traffic_({[this](const NodeId& to, BytesView mail) {
-                  return peers_->send(to, LinkClass::data, mail);
-                },
-                [this](const NodeId& peer) { peers_->give_up(peer); },
-                [this](const NodeId& peer, bool held) {
-                  peers_->hold(peer, LinkClass::data, held);
-                  if (is_linked(peer)) traffic_.send(peer, encode_mail(mail::Busy{held}));
-                },
-                [this](const NodeId& to) { return peers_->progress(to, LinkClass::data); }}),
       calls_(rng_.next() >> 1, [this](const NodeId& node, BytesView call) {
         return peers_->send(node, LinkClass::bulk, call);
       }) {}
@@ -329,7 +320,7 @@ void NodeCluster::on_gossip() {
     const auto& members = gossip_->membership().members();
     const auto found = members.find(change.node);
     if (found == members.end()) continue;  // This node has come into the cluster and asks anew.
-    const cluster::DirectoryMember* const known = member(change.node);
+    const cluster::DirectoryMember* const known = core_.member(change.node);
     const bool is_lost = known != nullptr && change.now == cluster::MemberState::dead;
     log(is_lost ? Severity::warning : Severity::notice, "member",
         {{"number", known == nullptr ? 0 : known->number},
@@ -345,7 +336,7 @@ void NodeCluster::follow_members() {
   std::vector<cluster::PeerAddress> wanted;
   for (const auto& [node, each] : gossip_->membership().members()) {
     const MemberState state = each.row.state;
-    if (liveness_.keeps_links(node, state >= MemberState::dead, state > MemberState::dead)) {
+    if (core_.liveness().keeps_links(node, state >= MemberState::dead, state > MemberState::dead)) {
       wanted.push_back({node, each.row.address});
     }
   }
@@ -355,9 +346,8 @@ void NodeCluster::follow_members() {
 // Speaks to the nodes of that cluster from now on; links are made anew.
 void NodeCluster::join(const cluster::ClusterId& id) {
   cluster_ = id;
-  for (const NodeId& node : std::exchange(control_linked_, {})) founding_->on_peer_gone(node);
-  liveness_.forget_links();
-  traffic_.lose_all();
+  for (const NodeId& node : core_.control_linked()) founding_->on_peer_gone(node);
+  core_.forget_links();
   calls_.lose_all();
   peers_.reset();
   make_peers();

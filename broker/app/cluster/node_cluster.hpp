@@ -1,26 +1,22 @@
 // broker/app/cluster/node_cluster.hpp
 //
 // NodeCluster is a node's part in its cluster: it finds the others, founds a cluster with them or
-// joins theirs, and carries hops, news of routes and requests to the HTTP interface between them.
+// joins theirs, and carries requests to the HTTP interface between them. It gives PeerCore its
+// thread, its links and its lock.
 // Before it belongs to one it answers at the API's socket itself
 // (broker/api/cluster/waiting_api.hpp).
 //
 // Edge. A thread of its own; send(), ask() and members() on any thread. Made and destroyed by Node.
-// Bounded by PeerTraffic.
+// Bounded by PeerCore.
 //
 //   start() --belongs to a cluster--> wait_until_member() --shards are there--> serve()
-//
-// Order: what is sent to one shard of a peer arrives in order, behind the news of all routes that
-// were there before it. A peer that was lost is greeted anew, and gets everything again.
 #pragma once
 
 #include <atomic>
 #include <condition_variable>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
-#include <set>
 #include <thread>
 
 #include <boost/asio/executor_work_guard.hpp>
@@ -33,11 +29,9 @@
 #include "broker/app/cluster/cluster_host.hpp"
 #include "broker/app/cluster/cluster_moves.hpp"
 #include "broker/app/cluster/node_calls.hpp"
-#include "broker/app/cluster/peer_traffic.hpp"
 #include "broker/app/store/node_clock.hpp"
 #include "broker/net/http/http_server.hpp"
-#include "broker/session/peer/peer_liveness.hpp"
-#include "broker/session/peer/route_sync.hpp"
+#include "broker/peers/peer_core.hpp"
 #include "broker/shard/loop/shared_routes.hpp"
 #include "cluster/lanes/founding.hpp"
 #include "cluster/net/gossip_socket.hpp"
@@ -54,7 +48,7 @@ inline constexpr BytesView given_up_remedy =
     "to join again, move its data directory aside and start it; keep that directory, which may "
     "hold the last copy of some data";
 
-class NodeCluster final : public cluster::PeersHost, private LivenessHost {
+class NodeCluster final : public cluster::PeersHost, private PeerCoreHost, private PeerLinks {
  public:
   struct Places {
     std::string directory, api_socket;
@@ -80,7 +74,9 @@ class NodeCluster final : public cluster::PeersHost, private LivenessHost {
   FormatVersion format_version() const;
   void stop();
 
-  void send(Place place, std::uint32_t losses, std::vector<Hop>& hops, StoreMillis now);
+  void send(Place place, std::uint32_t losses, std::vector<Hop>& hops, StoreMillis now) {
+    core_.send(place, losses, hops, now, format_version());
+  }
   void ask(MemberNumber member, passed::Request request, NodeCalls::Told told);
   std::vector<MemberFacts> members() const;
   // It will not come back. Without replication its lanes begin anew elsewhere. `is_forced` skips
@@ -94,7 +90,7 @@ class NodeCluster final : public cluster::PeersHost, private LivenessHost {
   void peer_lost(const cluster::NodeId& node, cluster::LinkClass kind) override;
   void peer_message(const cluster::NodeId& node, cluster::LinkClass kind,
                     BytesView message) override;
-  void peer_acknowledged(const cluster::NodeId&) override;
+  void peer_acknowledged(const cluster::NodeId&) override { core_.on_acknowledged(); }
   void link_reset(const cluster::NodeId& node) override;
 
  private:
@@ -108,50 +104,52 @@ class NodeCluster final : public cluster::PeersHost, private LivenessHost {
   void follow_members();
   void carry_out();
   void on_directory(const cluster::Directory& directory);
-  void on_directory_applied(const cluster::Directory& directory, bool gains, bool inherits);
-  void on_replicated_directory(const cluster::Directory& directory);
-  void forget_removed(const cluster::Directory& directory);
-  void on_mail(const cluster::NodeId& node, MemberNumber peer, NodeMail& mail, std::size_t bytes);
-  const cluster::NodeId& node_of(MemberNumber member) const;
-  void tell_what_is_wanted();
-  void send_route_table(MemberNumber peer, MemberNumber of);
-  void send_route_step();
-  void forget_routes();
-  void use_view(std::function<void()> done = [] {});
-  void put(MemberNumber to, Bytes mail);
-  void flush();
-  void put_far(const cluster::NodeId& node, mail::Hops&& mail, std::size_t bytes);
+  void stop_as_removed(const cluster::Directory& directory);
   void on_time();
-  void follow_traffic(Instant now);
   void watch_strangers(Instant now);
-  void probe_clocks();
-  void on_clock_probe(const cluster::NodeId& node, BytesView probe);
   void look_around();
-  void ask_for_unheard(Instant now);
   void note_facts();
   void hear_call(const cluster::NodeId& node, BytesView message);
-  PeerStates& states() { return liveness_.states(); }
-  bool is_linked(const cluster::NodeId& node) const { return liveness_.linked().contains(node); }
 
-  // LivenessHost.
+  // PeerCoreHost.
+  void post(std::function<void()> work) override;
+  void lock_outbox() override { mutex_.lock(); }
+  void unlock_outbox() override { mutex_.unlock(); }
+  const cluster::Directory* directory() const override;
+  void on_peer_directory(const cluster::NodeId& node, cluster::Directory directory) override;
+  void adopt_directory(const cluster::Directory& committed) override;
   Instant now() const override { return clock_.now(); }
-  const cluster::DirectoryMember* member(const cluster::NodeId& node) const override;
-  bool hangs(const cluster::NodeId& node) const override;
+  WallMillis wall() const override { return clock_.wall(); }
+  bool is_clock_settled() const override { return clock_.is_settled(); }
+  void settle_clock_alone() override { clock_.settle_alone(); }
+  Bytes tick_clock() override { return clock_.tick(); }
+  Bytes receive_probe(MemberNumber from, BytesView probe) override {
+    return clock_.receive(from, probe);
+  }
+  bool reports_hang(const cluster::NodeId& node) const override;
+  void report(const PeerEvent& event) override;
+
+  // PeerLinks.
+  bool send_on_link(const cluster::NodeId& node, cluster::LinkClass kind,
+                    BytesView message) override {
+    return peers_->send(node, kind, message);
+  }
+  cluster::LinkProgress progress(const cluster::NodeId& node,
+                                 cluster::LinkClass kind) const override {
+    return peers_->progress(node, kind);
+  }
+  void hold_data_link(const cluster::NodeId& node, bool is_held) override {
+    peers_->hold(node, cluster::LinkClass::data, is_held);
+  }
+  void refuse_links(const cluster::NodeId& node) override { peers_->refuse(node); }
+  void give_up_links(const cluster::NodeId& node) override { peers_->give_up(node); }
+  void lend(const cluster::NodeId& node, bool lends) override { peers_->lend(node, lends); }
   Instant leased_until(const cluster::NodeId& node) const override {
     return peers_->leased_until(node);
   }
   Instant peer_leased_until(const cluster::NodeId& node) const override {
     return peers_->peer_leased_until(node);
   }
-  void lend(const cluster::NodeId& node, bool lends) override { peers_->lend(node, lends); }
-  void give_up_links(const cluster::NodeId& node) override { peers_->give_up(node); }
-  void send_greeting(const cluster::NodeId& node) override;
-  void update_view() override { use_view(); }
-  bool has_pending_view() const override { return views_open_ != 0; }
-  void set_good_until(Instant until) override { routes_.set_good_until(until); }
-  void on_greeted(MemberNumber peer) override;
-  void on_lost(const cluster::DirectoryMember& peer) override;
-  void on_absent(const cluster::DirectoryMember& peer, Absence why) override;
 
   const ClusterConfig config_;
   const Places places_;
@@ -177,16 +175,10 @@ class NodeCluster final : public cluster::PeersHost, private LivenessHost {
   std::optional<cluster::GossipSocket> gossip_;
   std::unique_ptr<cluster::Peers> peers_;
   std::unique_ptr<cluster::Founding> founding_;
-  std::set<cluster::NodeId> control_linked_;  // Peers with an open control link.
-  PeerLiveness liveness_{*this};
-  // Its sending calls need mutex_.
-  RouteSync<SharedRoutes> sync_{routes_,
-                                [this](MemberNumber to, Bytes mail) { put(to, std::move(mail)); }};
-  PeerTraffic traffic_;
-  std::vector<cluster::NodeId> slow_;  // As our shards know.
+  PeerRoutesOf<SharedRoutes> peer_routes_{routes_};
+  PeerCore core_{*this, *this, peer_routes_, rng_.fork()};
   NodeCalls calls_;
   ClusterHost* host_ = nullptr;
-  std::uint16_t shards_ = 0;
   // One of the two is set once the node serves, by the feature level at its start.
   std::unique_ptr<ClusterMoves> moves_;
   NodeReplication* replication_ = nullptr;
@@ -196,12 +188,9 @@ class NodeCluster final : public cluster::PeersHost, private LivenessHost {
   } due_;
   // Of several threads.
   std::atomic<bool> stopping_ = false;
-  std::atomic<int> views_open_ = 0;  // That not every shard has taken over yet.
-  mutable std::mutex mutex_;
+  mutable std::mutex mutex_;  // Also guards the outbox of core_.
   std::condition_variable changed_;
   std::optional<cluster::Directory> joined_;
-  std::vector<std::pair<MemberNumber, Bytes>> outbox_;
-  std::map<MemberNumber, std::uint32_t> losses_;  // As ClusterView has them.
   std::vector<MemberFacts> facts_;
   std::thread thread_;
 };

@@ -1,7 +1,5 @@
 // NodeCluster's part that looks around: who is silent, who is missing, and what an operator sees.
 
-#include <algorithm>
-#include <set>
 #include <utility>
 
 #include <boost/asio/post.hpp>
@@ -14,7 +12,6 @@
 namespace naru::broker {
 
 namespace asio = boost::asio;
-using cluster::LinkClass, cluster::NodeId;
 
 namespace {
 
@@ -37,15 +34,11 @@ void NodeCluster::on_time() {
     founding_->on_time(now);
     carry_out();
   }
-  if (now >= liveness_.recheck_at()) follow_members();
+  if (now >= core_.liveness().recheck_at()) follow_members();
   watch_strangers(now);
-  probe_clocks();
-  follow_traffic(now);
-  if (const auto& directory = founding_->directory()) liveness_.tick(*directory);
   calls_.on_time(now);
-  ask_for_unheard(now);
-  if (liveness_.is_started() && moves_) moves_->on_time();
-  if (replication_ != nullptr) replication_->tick(host_->disk_room());
+  if (replication_ != nullptr) replication_->set_room(host_->disk_room());
+  core_.tick();
   if (host_ != nullptr && now >= due_.health) {
     due_.health = now + health_every;
     const std::uint32_t before = gossip_->membership().own().health.number;
@@ -53,13 +46,10 @@ void NodeCluster::on_time() {
         [&](cluster::Membership& membership, Instant) { membership.set_health(host_->health()); });
     facts_changed_ = facts_changed_ || gossip_->membership().own().health.number != before;
   }
-  if (host_ != nullptr) {
-    const std::lock_guard lock{mutex_};
-    sync_.send_updates();
-  }
+  if (core_.take_change()) facts_changed_ = true;
   if (std::exchange(facts_changed_, false)) note_facts();
   const Instant done = clock_.now();
-  timer_.expires_after(done.next_beat(PeerLiveness::tick_interval) - done);
+  timer_.expires_after(done.next_beat(PeerCore::tick_interval) - done);
   timer_.async_wait([this](const boost::system::error_code& error) {
     if (!error) on_time();
   });
@@ -77,37 +67,8 @@ void NodeCluster::watch_strangers(Instant now) {
                                                      : other_cluster_problem(to_text(*stranger))}});
 }
 
-void NodeCluster::probe_clocks() {
-  const auto& directory = founding_->directory();
-  const Bytes probe =
-      directory && directory->supports(feature::cluster_time) ? clock_.tick() : Bytes{};
-  if (probe.empty()) return;
-  facts_changed_ = true;
-  for (const NodeId& node : std::set{control_linked_}) {
-    if (member(node) != nullptr) peers_->send(node, LinkClass::control, probe);
-  }
-}
-
-void NodeCluster::on_clock_probe(const NodeId& node, BytesView probe) {
-  const cluster::DirectoryMember* const peer = member(node);
-  const Bytes reply = peer == nullptr ? Bytes{} : clock_.receive(peer->number, probe);
-  if (!reply.empty()) peers_->send(node, LinkClass::control, reply);
-}
-
-void NodeCluster::follow_traffic(Instant now) {
-  if (traffic_.go_on()) send_route_step();
-  for (const NodeId& node : std::set{liveness_.linked()}) {
-    traffic_.time_link(node, now);
-    if (*traffic_.unreadable(node)) peers_->refuse(node);
-  }
-  if (traffic_.slow() != slow_ && liveness_.is_started()) use_view();
-}
-
 void NodeCluster::look_around() {
-  if (host_ != nullptr) {
-    const std::lock_guard lock{mutex_};
-    sync_.send_updates(true);
-  }
+  core_.send_route_checksum();
   facts_changed_ = true;  // Who has left is forgotten one day, and nobody tells of that.
   finder_.look_up_again([this] { tell_seeds(); });
   tell_seeds();
@@ -116,19 +77,6 @@ void NodeCluster::look_around() {
   log(Severity::error, "another process has this node's data",
       {{"address", to_text(conflict->other)},
        {"remedy", "stop the one that runs on the copy, and move its data directory aside"}});
-}
-
-// What the lanes of a dead member want, whoever has heard it is asked.
-void NodeCluster::ask_for_unheard(Instant now) {
-  const MemberNumber of = liveness_.is_started() ? states().unheard() : MemberNumber{0};
-  const std::set<NodeId>& linked = liveness_.linked();
-  if (of == 0 || !sync_.may_ask(now) || linked.empty()) return;
-  const NodeId asked =
-      *std::next(linked.begin(), static_cast<std::ptrdiff_t>(rng_.below(linked.size())));
-  const cluster::DirectoryMember* const known = member(asked);
-  if (known == nullptr) return;
-  sync_.note_asked(known->number, now);
-  traffic_.send(asked, encode_mail(mail::RoutesAsk{of}));
 }
 
 // ---- for operators -----------------------------------------------------------------------------
@@ -147,12 +95,12 @@ void NodeCluster::note_facts() {
       one.node = to_text(each.at.node);
       one.address = to_text(each.at.address);
       one.state = each.at.node == self_ ? "self" : "unknown";
-      one.linked = liveness_.is_greeted(each.at.node);  // Who hangs is of no use.
-      if (liveness_.is_started() && states().is_dead(each.number)) one.state = "dead";
-      one.unheard = liveness_.is_started() && states().unheard() == each.number;
+      one.linked = core_.liveness().is_greeted(each.at.node);  // Who hangs is of no use.
+      if (core_.is_serving() && core_.states().is_dead(each.number)) one.state = "dead";
+      one.unheard = core_.is_serving() && core_.states().unheard() == each.number;
       for (LaneId lane = 0; lane < directory->lanes.size(); ++lane) {
         const MemberNumber leader =
-            replication_ != nullptr ? states().homes()[lane] : directory->lanes[lane].home;
+            replication_ != nullptr ? core_.states().homes()[lane] : directory->lanes[lane].home;
         if (leader == each.number) one.lanes.push_back(lane);
       }
       if (const auto found = members.find(each.at.node); found != members.end()) {
@@ -168,7 +116,7 @@ void NodeCluster::note_facts() {
         one.feature_level_max = cluster::feature_level_max;
         one.details.wrong_routes = routes_.wrong_sums();
         one.details.is_removed = each.removed;
-        one.details.is_paused = !liveness_.is_started() || !states().view().knows_all;
+        one.details.is_paused = !core_.is_serving() || !core_.states().view().knows_all;
         one.details.clock_offset = clock_.own_offset();
         one.details.other_cluster = finder_.other_cluster(clock_.now());
         one.serving = gossip_->membership().own().health.serving;

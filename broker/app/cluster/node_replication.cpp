@@ -21,11 +21,11 @@ constexpr std::size_t disconnects_per_tick = 200;  // On each shard.
 NodeReplication::NodeReplication(boost::asio::io_context& context,
                                  const ReplicationSettings& settings, NodeStore& store,
                                  RouteTable& routes, const Shards& shards)
-    : context_(context),
+    : ReplicationDriver(settings, store.horizon, routes),
+      context_(context),
       store_(store),
       shards_(shards),
-      transitions_(settings.raft.election_timeout),
-      recovery_(std::make_unique<ReplicaRecovery>(*this, settings, store.horizon, routes)) {
+      transitions_(settings.raft.election_timeout) {
   shared_.status.groups.resize(cluster::group_count);
   shared_.status.is_starting = true;
   writing_.release = std::make_unique<boost::asio::steady_timer>(context_);
@@ -36,7 +36,7 @@ void NodeReplication::use(
     std::function<void(const std::vector<storage::CommitOutcome>&)> on_written,
     std::function<void()> on_applied) {
   writing_.on_applied = std::move(on_applied);
-  writing_.rows = std::make_unique<ReplicaReader>(*store_.kv, recovery_->context.tails);
+  writing_.rows = std::make_unique<ReplicaReader>(*store_.kv, recovery().context.tails);
   writing_.reader = std::make_unique<ErasingStore>(*writing_.rows, store_.erasures.index);
   writing_.workers = std::make_unique<boost::asio::thread_pool>(shards_.size());
   clients_.carrier = &carrier;
@@ -44,7 +44,7 @@ void NodeReplication::use(
   writing_.source = committer.add_source(
       [this, on_written = std::move(on_written)](std::vector<storage::CommitOutcome>&& outcomes) {
         on_written(outcomes);
-        post([this, written = std::move(outcomes)] { core_->on_outcomes(written); });
+        post([this, written = std::move(outcomes)] { replicas().on_outcomes(written); });
       });
 }
 
@@ -53,87 +53,53 @@ void NodeReplication::stop() {
   if (writing_.workers) writing_.workers->join();
 }
 
-void NodeReplication::start(Cluster cluster, const cluster::Directory& directory) {
-  cluster_ = std::move(cluster);
-  frames_ = std::make_unique<FrameLinks>(cluster_.frames);
+void NodeReplication::start(PeerCore& peers, const cluster::Directory& directory,
+                            std::function<void(bool accepts)> listen) {
+  clients_.listen = std::move(listen);
   std::random_device device;
   const Rng rng{std::uint64_t{device()} << 32 | device()};
-  core_ = std::make_unique<Replication>(std::move(recovery_), *store_.kv, directory, rng);
+  ReplicationDriver::start(peers, *store_.kv, directory, rng);
 }
 
 // ---- inputs ------------------------------------------------------------------------------------
 
-Replication& NodeReplication::core() {
-  if (!std::exchange(is_pump_posted_, true)) {
-    boost::asio::post(context_, [this] {
-      is_pump_posted_ = false;
-      core_->pump(!writing_.is_held);
-    });
-  }
-  return *core_;
-}
-
-void NodeReplication::post(std::function<void()> work) {
-  boost::asio::post(context_, [this, work = std::move(work)] {
-    core();
-    work();
-  });
-}
-
-void NodeReplication::tick(DiskRoom room) {
-  core_->set_shortage(is_unfit_ || !room.ledger ? 3 : !room.sessions ? 2 : !room.streams ? 1 : 0);
-  frames_->send_queued();
-  if (core().tick() || !clients_.are_accepted || clients_.minority_since) follow_status();
-}
-
-void NodeReplication::close_frames(MemberNumber peer) {
-  frames_->close(peer);
-  core().lose_frames(peer);
-}
-
-bool NodeReplication::on_piece(MemberNumber from, BytesView piece) {
-  return frames_->receive(from, piece,
-                          [&](BytesView frame) { return core().on_frame(from, frame); });
-}
-
-void NodeReplication::on_acknowledged() {
-  frames_->send_queued();
-  core();
-}
-
-void NodeReplication::propose(std::vector<LaneProposal> proposals) {
-  post([this, moved = std::move(proposals)]() mutable {
-    hold_write(moved.front().is_on_beat);
-    core_->propose(std::move(moved));
-  });
-}
-
-void NodeReplication::hold_write(bool is_on_beat) {
-  constexpr Millis frame_time{2};
-  if (std::exchange(writing_.is_held, is_on_beat) || !is_on_beat) return;
-  writing_.release->expires_after(frame_time);
-  writing_.release->async_wait([this](const boost::system::error_code& error) {
-    if (error) return;
-    writing_.is_held = false;
-    core_->pump();
-  });
+void NodeReplication::set_room(DiskRoom room) {
+  replicas().set_shortage(is_unfit_ || !room.ledger ? 3
+                          : !room.sessions          ? 2
+                          : !room.streams           ? 1
+                                                    : 0);
 }
 
 void NodeReplication::ask_journal_need(std::function<void(LaneShard::JournalNeed)> then) {
   post([this, then = std::move(then)] {
-    then({core_->journal_needed(), core_->journal_committed()});
+    then({replicas().journal_needed(), replicas().journal_committed()});
   });
 }
 
 void NodeReplication::set_damaged(LaneId lane, bool is_damaged) {
-  post([this, lane, is_damaged] { core_->set_damaged(lane, is_damaged); });
+  post([this, lane, is_damaged] { replicas().set_damaged(lane, is_damaged); });
 }
 
 void NodeReplication::purge_logs(std::function<void()> then) {
-  post([this, then = std::move(then)] { core_->purge_logs(then); });
+  post([this, then = std::move(then)] { replicas().purge_logs(then); });
 }
 
 // ---- what the core asks for --------------------------------------------------------------------
+
+void NodeReplication::post_to_cluster(std::function<void()> work) {
+  boost::asio::post(context_, std::move(work));
+}
+
+void NodeReplication::post_to_shard(std::size_t shard, std::function<void(ShardCore&)> work) {
+  shards_[shard]->post(std::move(work));
+}
+
+void NodeReplication::release_write_after(Duration delay) {
+  writing_.release->expires_after(delay);
+  writing_.release->async_wait([this](const boost::system::error_code& error) {
+    if (!error) release_write();
+  });
+}
 
 void NodeReplication::submit(std::vector<storage::CommitUnit> units, bool resumes) {
   if (resumes) writing_.committer->resume(writing_.source);
@@ -169,29 +135,6 @@ void NodeReplication::run_in_parallel(std::size_t count, std::function<void(std:
   }
 }
 
-void NodeReplication::prepare_lane(std::shared_ptr<LoadedLane> lane) {
-  Shard& shard = *shards_[lane->state->lane() % shards_.size()];
-  shard.post([lane = std::move(lane)](ShardCore& core) {
-    core.lanes().handover().prepare(std::move(*lane));
-  });
-}
-
-void NodeReplication::discard_lane(LaneId lane) {
-  shards_[lane % shards_.size()]->post(
-      [lane](ShardCore& core) { core.lanes().handover().discard({lane}); });
-}
-
-void NodeReplication::report_commits(std::vector<LaneCommit> commits) {
-  std::vector<std::vector<LaneCommit>> by_shard(shards_.size());
-  for (LaneCommit& each : commits) by_shard[each.lane % shards_.size()].push_back(std::move(each));
-  for (std::size_t shard = 0; shard < shards_.size(); ++shard) {
-    if (by_shard[shard].empty()) continue;
-    shards_[shard]->post(
-        [own = std::move(by_shard[shard])](ShardCore& core) { core.on_replicated(own); });
-  }
-  writing_.on_applied();
-}
-
 void NodeReplication::use_leaders(const std::vector<MemberNumber>& leaders, bool is_paused,
                                   std::function<void()> done) {
   // The API must not ask a shard about a lane that it has given up, or does not have yet.
@@ -201,16 +144,9 @@ void NodeReplication::use_leaders(const std::vector<MemberNumber>& leaders, bool
       if (shared_.leaders[lane] != leaders[lane]) shared_.leaders[lane] = 0;
     }
   }
-  cluster_.use_leaders(leaders, is_paused, [this, done = std::move(done)] {
-    writing_.on_applied();  // A new lane may have a backlog for the sinks, and no further commits.
-    post(done);
-  });
+  ReplicationDriver::use_leaders(leaders, is_paused, std::move(done));
   const std::lock_guard lock{mutex_};
   shared_.leaders = leaders;
-}
-
-void NodeReplication::use_directory(const cluster::Directory& directory) {
-  post([this, directory] { cluster_.adopt(directory); });
 }
 
 void NodeReplication::fail(const Error& error) {
@@ -220,8 +156,12 @@ void NodeReplication::fail(const Error& error) {
 
 // ---- clients and operators ---------------------------------------------------------------------
 
+void NodeReplication::on_tick(bool is_active) {
+  if (is_active || !clients_.are_accepted || clients_.minority_since) follow_status();
+}
+
 void NodeReplication::follow_status() {
-  ReplicationStatus status = core_->status();
+  ReplicationStatus status = replicas().status();
   transitions_.mark(status, now());
   events_.follow(status);
   steer_clients(status);
@@ -251,7 +191,7 @@ void NodeReplication::steer_clients(const ReplicationStatus& status) {
          {"no_link_to", status.yields_to}});
   }
   // Repeated, since the listeners may have been opened after the first call.
-  if (has_changed || !accepts) cluster_.listen(accepts);
+  if (has_changed || !accepts) clients_.listen(accepts);
   if (accepts) return;
   clients_.carrier->send_away(disconnects_per_tick, due, [this](std::size_t left) {
     const std::lock_guard lock{mutex_};
@@ -261,7 +201,7 @@ void NodeReplication::steer_clients(const ReplicationStatus& status) {
 
 void NodeReplication::obey(std::function<void(Controller&)> request) {
   post([this, request = std::move(request)] {
-    request(core_->controller());
+    request(replicas().controller());
     {
       const std::lock_guard lock{mutex_};
       --shared_.requests;
@@ -293,11 +233,11 @@ void NodeReplication::pace_drain(std::uint32_t rate) {
 
 void NodeReplication::retire() {
   LaneControl::retire();
-  post([this] { core_->controller().retire(); });
+  post([this] { replicas().controller().retire(); });
 }
 
 void NodeReplication::restart_stuck_lanes() {
-  post([this] { core_->controller().restart_stuck_lanes(); });
+  post([this] { replicas().controller().restart_stuck_lanes(); });
 }
 
 MovingFacts NodeReplication::moving() const {

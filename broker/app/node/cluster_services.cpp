@@ -39,9 +39,7 @@ void ClusterServices::use_view(const ClusterView& view, std::function<void()> do
 void ClusterServices::put_far(FarMail&& mail, std::function<void()> done) {
   const auto remote = std::make_shared<const FarMail>(std::move(mail));
   shards_[remote->hops.shard]->post([this, remote, done = std::move(done)](ShardCore& core) {
-    std::vector<Hop> hops;
-    if (!decode_hops(remote->hops, remote->sent_at, hops)) *remote->is_unreadable = true;
-    if (*remote->is_unreadable) hops.clear();
+    std::vector<Hop> hops = remote->decode();
     const bool is_stored = done && std::ranges::any_of(hops, adds_to_disk);
     for (Hop& hop : hops) core.on_far_hop(hop, remote->sender);
     if (done) pressure_.after_relief(is_stored, done);

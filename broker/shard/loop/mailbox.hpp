@@ -5,7 +5,7 @@
 //
 // Edge: one mutex, held for a swap or an append. put() on any thread, take() on the shard's.
 // Owned by Shard. Bounded by limits::mailbox_bytes of hops, beyond which the gauge holds
-// back publishers, sources and other nodes (broker/app/cluster/peer_traffic.hpp).
+// back publishers, sources and other nodes (broker/peers/peer_traffic.hpp).
 #pragma once
 
 #include <functional>

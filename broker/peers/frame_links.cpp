@@ -1,5 +1,5 @@
-// broker/app/cluster/frame_links.cpp
-#include "broker/app/cluster/frame_links.hpp"
+// broker/peers/frame_links.cpp
+#include "broker/peers/frame_links.hpp"
 
 #include <utility>
 

@@ -1,9 +1,9 @@
-// test/broker/app/cluster/peer_traffic_test.cpp
+// test/broker/peers/peer_traffic_test.cpp
 //
 // Goal: what goes between nodes keeps its order and its bounds. Method: a peer that takes so many
 // messages, and shards that are behind.
 
-#include "broker/app/cluster/peer_traffic.hpp"
+#include "broker/peers/peer_traffic.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,4 +1,4 @@
-#include "broker/app/cluster/peer_traffic.hpp"
+#include "broker/peers/peer_traffic.hpp"
 
 #include <iterator>
 #include <utility>

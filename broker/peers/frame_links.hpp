@@ -1,9 +1,9 @@
-// broker/app/cluster/frame_links.hpp
+// broker/peers/frame_links.hpp
 //
 // FrameLinks carries replication frames on the bulk links, which backpressure never pauses. A frame
 // can be larger than a link's message, so it travels in pieces.
 //
-// Used on the cluster's thread. Owned by NodeReplication. Bounded by its caller, which sends
+// Used on the cluster's thread. Owned by ReplicationDriver. Bounded by its caller, which sends
 // entries only while has_room(), and by the link, which ends when the peer is silent.
 #pragma once
 

@@ -1,4 +1,4 @@
-#include "broker/app/cluster/frame_links.hpp"
+#include "broker/peers/frame_links.hpp"
 
 #include <catch2/catch.hpp>
 

@@ -1,11 +1,11 @@
-// broker/app/cluster/peer_traffic.hpp
+// broker/peers/peer_traffic.hpp
 //
 // PeerTraffic keeps what goes between this node and its peers within bounds. What a link has no
 // room for waits in order; a peer for whom much waits, whose link is behind, or that says that it
 // is busy, is slow, and our shards send it less. And a peer that sends more than our shards get
 // done is told so, and held until they have.
 //
-// Lives on the cluster's thread. Owned by NodeCluster, which gives it its ways.
+// Lives on the cluster's thread. Owned by PeerCore, which gives it its ways.
 // Bounded by, for each peer: waiting_most of ours, then it is given up like a dead one; of its own
 // open_most, what its link grants, and step for each shard.
 #pragma once
