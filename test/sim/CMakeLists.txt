@@ -46,13 +46,12 @@ add_library(naru_simulation STATIC
   sim_moves.cpp
   sim_network.cpp
   sim_node.cpp
-  sim_node_liveness.cpp
-  sim_node_peers.cpp
-  sim_replication.cpp
+  sim_node_cluster.cpp
+  sim_peer_io.cpp
   simulation.cpp
   stream_check.cpp)
 target_link_libraries(naru_simulation
-  PUBLIC naru_test_support broker_replication broker_start cluster_links cluster_membership)
+  PUBLIC naru_test_support broker_peers broker_start cluster_links cluster_membership)
 target_precompile_headers(naru_simulation REUSE_FROM pch_standard)
 compile_together(naru_simulation lane_copy.cpp member_story.cpp member_sim.cpp)
 set_target_properties(naru_simulation PROPERTIES UNITY_BUILD_BATCH_SIZE 12)

@@ -79,7 +79,6 @@ ClusterSimulation::ClusterSimulation(SimOptions options) : options_(options), rn
     member.options.member = number;
     member.file.directory = directory;
     member.options.file = &member.file;
-    member.options.members = members;
     member.options.shards = static_cast<std::uint16_t>(1 + rng_.below(2));
     if (stores_telemetry_) member.options.rules = telemetry_rules();
     if (has_devices(options.seed)) turn_devices_on(member.options);

@@ -32,6 +32,13 @@ class PeerNetwork::Process final : public LinkEnds {
   void lend(MemberNumber peer, bool lends) override {
     if (auto& link = end(peer).link) link->lend(lends);
   }
+  cluster::LinkProgress progress(MemberNumber peer) const override {
+    const auto& link = end(peer).link;
+    return link ? link->progress() : cluster::LinkProgress{};
+  }
+  void hold(MemberNumber peer, bool is_held) override {
+    if (auto& link = end(peer).link) link->hold(is_held);
+  }
   void give_up(MemberNumber peer) override {
     network_.check_lease(*this, peer);
     network_.give_up(*this, peer);
@@ -155,11 +162,13 @@ void PeerNetwork::receive(Process& process, MemberNumber peer) {
   Pipe& in = pipe(peer, process.number);
   if (!end.link || !end.is_connected) return in.segments.clear();
   if (now_ < in.stalled_until) return;
+  const std::uint64_t acknowledged = end.link->progress().acknowledged;
   while (!in.segments.empty() && in.segments.front().first <= now_) {
     end.link->receive(in.segments.front().second, process.node.time());
     in.segments.pop_front();
     dispatch(process, peer);
   }
+  if (process.progress(peer).acknowledged > acknowledged) process.node.on_acknowledged();
   if (now_ >= in.reset_at) disconnect(process, peer, true);
 }
 

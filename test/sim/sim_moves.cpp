@@ -39,27 +39,30 @@ void SimMoves::carry_out() {
 
 // ---- what comes --------------------------------------------------------------------------------
 
-void SimMoves::on_directory(Instant now) {
-  now_ = now;
-  moves_.on_directory(node_.file.directory, now);
+void SimMoves::on_directory(const cluster::Directory& directory) {
+  for (const auto& shard : node_.shards) shard->lanes().handover().set_terms(terms_of(directory));
+  moves_.on_directory(directory, node_.peers.now());
   carry_out();
 }
 
-void SimMoves::on_peers(std::set<MemberNumber> reachable, Instant now) {
-  now_ = now;
-  moves_.on_peers(std::move(reachable), now);
+void SimMoves::on_peers(std::set<MemberNumber> reachable) {
+  moves_.on_peers(std::move(reachable), node_.peers.now());
   carry_out();
 }
 
-void SimMoves::on_message(MemberNumber from, BytesView bytes, broker::PeerClock& clock,
-                          Instant now) {
-  now_ = now;
+bool SimMoves::on_message(MemberNumber from, BytesView bytes, broker::PeerClock& clock) {
   words::Message message;
-  NARU_CHECK(words::decode_message(bytes, message));
+  if (!words::decode_message(bytes, message)) return false;
   if (auto* const piece = std::get_if<words::Piece>(&message.word)) {
-    piece->sent_here = clock.when(piece->sent_at, SimNode::store_now(now));
+    piece->sent_here = clock.when(piece->sent_at, node_.peers.store_now());
   }
-  moves_.on_message(from, message, now);
+  moves_.on_message(from, message, node_.peers.now());
+  carry_out();
+  return true;
+}
+
+void SimMoves::on_time() {
+  moves_.on_time(node_.peers.now());
   carry_out();
 }
 
@@ -83,9 +86,8 @@ void SimMoves::on_outcomes(const std::vector<storage::CommitOutcome>& outcomes) 
   carry_out();
 }
 
-void SimMoves::step(Instant now) {
-  now_ = now;
-  moves_.on_time(now);
+void SimMoves::step() {
+  moves_.on_time(node_.peers.now());
   for (std::size_t i = later_.size(); i > 0; --i) {
     const auto work = std::move(later_.front());
     later_.pop_front();
@@ -109,9 +111,10 @@ void SimMoves::await_groups(std::function<void()> done) {
 void SimMoves::perform(const words::Send& send) {
   words::Message message = send.message;
   if (auto* const piece = std::get_if<words::Piece>(&message.word)) {
-    piece->sent_at = SimNode::store_now(now_);
+    piece->sent_at = node_.peers.store_now();
   }
-  node_.send(send.to, broker::encode_mail(broker::mail::Moving{words::encode_message(message)}));
+  node_.peers.core().send_direct(
+      send.to, broker::encode_mail(broker::mail::Moving{words::encode_message(message)}));
 }
 
 void SimMoves::perform(const words::Keep& keep) {
@@ -121,11 +124,11 @@ void SimMoves::perform(const words::Keep& keep) {
 void SimMoves::perform(const words::HoldPublishes& hold) {
   const std::uint64_t number = ++holds_;
   if (!hold.is_held) {
-    return node_.hold(true, [this, number] {
-      if (number == holds_) node_.hold(false, [] {});
+    return hold_publishes(true, [this, number] {
+      if (number == holds_) hold_publishes(false, [] {});
     });
   }
-  node_.hold(true, [this, number] {
+  hold_publishes(true, [this, number] {
     later_.emplace_back([this, number] {
       const bool is_stored = std::ranges::all_of(
           node_.shards, [](const auto& shard) { return shard->publisher().open() == 0; });
@@ -205,6 +208,11 @@ void SimMoves::perform(const words::Load& load) {
   }
   node_.horizon.release(load.lanes);
   moves_.on_loaded(load.number, true);
+}
+
+void SimMoves::hold_publishes(bool is_held, std::function<void()> done) {
+  node_.peers.core().hold_publishes(is_held,
+                                    [this, done = std::move(done)] { node_.peers.post(done); });
 }
 
 void SimMoves::submit(std::vector<storage::CommitUnit> units, std::function<void(bool)> told) {

@@ -13,13 +13,14 @@
 #include <set>
 #include <vector>
 
-#include "broker/session/peer/peer_clock.hpp"
+#include "broker/peers/peer_hosts.hpp"
 #include "broker/session/state/recovery.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "cluster/lanes/lane_moves.hpp"
 #include "storage/base/rng.hpp"
 #include "storage/tables/lane_reader.hpp"
 #include "test/sim/model_committer.hpp"
+#include "test/sim/sim_peer_io.hpp"
 
 namespace naru::test {
 
@@ -30,7 +31,7 @@ struct SimClusterFile {
   bool leads(broker::MemberNumber member, broker::LaneId lane) const;
 };
 
-class SimMoves {
+class SimMoves final : public broker::LaneMover {
  public:
   struct Node {
     storage::FaultKv& disk;
@@ -41,20 +42,18 @@ class SimMoves {
     std::uint64_t id = 0;
     std::uint32_t incarnation = 0;
     decltype(broker::Recovered::left_behind) left_behind;
-    std::function<void(broker::MemberNumber, Bytes mail)> send;
-    std::function<void(const cluster::Directory&)> change;
-    std::function<void(bool is_held, std::function<void()> done)> hold;  // On every shard.
+    SimPeerIo& peers;
   };
   SimMoves(Node node, broker::MemberNumber self, Rng rng);
 
-  void on_directory(Instant now);  // That of the file.
-  void on_peers(std::set<broker::MemberNumber> reachable, Instant now);
-  void on_message(broker::MemberNumber from, BytesView message, broker::PeerClock& clock,
-                  Instant now);
+  void on_directory(const cluster::Directory& directory) override;
+  void on_peers(std::set<broker::MemberNumber> reachable) override;
+  bool on_message(broker::MemberNumber from, BytesView message, broker::PeerClock& clock) override;
+  void on_time() override;
+  void await_groups(std::function<void()> done) override;
   void on_applied(const storage::Record& record);
   void on_outcomes(const std::vector<storage::CommitOutcome>& outcomes);
-  void step(Instant now);
-  void await_groups(std::function<void()> done);  // As in ClusterMoves.
+  void step();
   std::string want(const std::vector<broker::LaneId>& lanes, broker::MemberNumber to) {
     return moves_.want(lanes, to);
   }
@@ -70,7 +69,9 @@ class SimMoves {
   void carry_out();
   void perform(const cluster::move::Send& send);
   void perform(const cluster::move::Keep& keep);
-  void perform(const cluster::move::Change& change) { node_.change(change.directory); }
+  void perform(const cluster::move::Change& change) {
+    node_.peers.change_directory(change.directory);
+  }
   void perform(const cluster::move::HoldPublishes& hold);
   void perform(const cluster::move::Copy& copy);
   void perform(const cluster::move::ReadOn& more);
@@ -80,11 +81,12 @@ class SimMoves {
   void perform(const cluster::move::Erase& erase);
   void perform(const cluster::move::Write& write);
   void perform(const cluster::move::Load& load);
+  // Runs `done` on the cluster's thread once every shard has the view.
+  void hold_publishes(bool is_held, std::function<void()> done);
   void submit(std::vector<storage::CommitUnit> units, std::function<void(bool)> told);
 
   Node node_;
   Rng rng_;
-  Instant now_;
   cluster::LaneMoves moves_;
   Lanes copied_, taking_;
   std::uint64_t number_ = 0;  // Of the copy.

@@ -43,7 +43,6 @@ SimNode::SimNode(storage::FaultKv& disk, SimNodeOptions options, Rng rng)
     : disk_(disk),
       options_(std::move(options)),
       rng_(rng),
-      liveness_(*this, options_.settings.planted),
       boxes_(options_.shards),
       submitted_(options_.shards),
       told_(options_.shards),
@@ -76,9 +75,7 @@ std::function<StoreMillis(WallMillis)> SimNode::store_time_of(Instant now) const
 
 void SimNode::recover_lanes(std::uint64_t node, Instant now) {
   const auto leads = [this](LaneId lane) {
-    return options_.member == 0 ||
-           (options_.file != nullptr ? options_.file->leads(options_.member, lane)
-                                     : options_.homes[lane] == options_.member);
+    return options_.member == 0 || options_.file->leads(options_.member, lane);
   };
   RecoveryTarget target{
       [&](LaneId lane) -> LaneState& { return home_of(lane).lane(lane); },
@@ -141,12 +138,14 @@ void SimNode::start(Instant at) {
     settings.incarnation = node->incarnation;
     settings.shard = shard;
     settings.shards = options_.shards;
-    if (options_.member != 0) settings.cluster = states().view();
+    if (options_.member != 0)
+      settings.cluster =
+          first_view(options_.file->directory, id_of(options_.member), options_.shards);
     shards_.push_back(std::make_unique<ShardCore>(std::move(settings), routes_, gate_,
                                                   options_.rules, rng_.fork()));
     shards_.back()->encode_hops = options_.encode_hops;
   }
-  if (options_.file != nullptr) place(options_.file->directory);  // Its terms, too.
+  if (options_.file != nullptr) set_terms();
   if (options_.file != nullptr && options_.file->directory.is_replicated()) {
     make_replication(node->incarnation);
   }
@@ -158,7 +157,6 @@ void SimNode::start(Instant at) {
     store_.replica_rows =
         std::make_unique<ReplicaReader>(disk_, replication_->recovery().context.tails);
     store_.replica_reader = std::make_unique<ErasingStore>(*store_.replica_rows, store_.erasures);
-    replication_->start(disk_, options_.file->directory);
   }
   if (options_.file != nullptr && !replication_) make_moves(node->node, node->incarnation);
   for (const auto& shard : shards_) {
@@ -166,7 +164,7 @@ void SimNode::start(Instant at) {
     shard->lanes().date_streams(store_time_of(now));
     shard->start();
   }
-  if (moves_) moves_->on_directory(now);
+  if (options_.member != 0) serve_peers();
 }
 
 // ---- sockets -----------------------------------------------------------------------------------
@@ -286,11 +284,7 @@ void SimNode::turn(std::uint16_t shard, Instant at) {
   const Instant now = options_.clock.local(at);
   ++counts_.turns;
   now_ = now;
-  if (shard == 0) {
-    for (const auto& each : std::exchange(settled_, {})) each();
-    if (moves_) moves_->step(now);
-    if (replication_) replication_->step();
-  }
+  if (shard == 0 && peers_.io) run_cluster_thread();
   ShardCore& core = *shards_[shard];
   core.begin_turn(now, own_store(now), wall(now));
   take_mail(shard);
@@ -300,6 +294,38 @@ void SimNode::turn(std::uint16_t shard, Instant at) {
     core.end_turn();
     more = carry_out(shard);
   }
+}
+
+// What a replica would do: the record is all it gets.
+void SimNode::follow(const storage::Record& record) {
+  if (moves_) return moves_->on_applied(record);
+  storage::Record copy;
+  NARU_CHECK(storage::decode_record(storage::encode_record(record), copy));
+  storage::MessageRef message;
+  const auto carry = [&](const SharedBytes& bytes) {
+    if (bytes) message = storage::Message::decode(*bytes);
+  };
+  if (const auto* enqueued = std::get_if<storage::Enqueued>(&copy.body)) carry(enqueued->message);
+  if (const auto* outbox = std::get_if<storage::OutboxPut>(&copy.body)) carry(outbox->message);
+  if (const auto* delayed = std::get_if<storage::DelayedPut>(&copy.body)) carry(delayed->message);
+  if (const auto* as = std::get_if<storage::DelayedPutAs>(&copy.body)) carry(as->message);
+  if (const auto* appended = std::get_if<storage::StreamAppended>(&copy.body)) {
+    carry(appended->row.message);
+  }
+  Effects effects;
+  LaneState& lane = followers_[copy.head.lane];
+  lane.apply(copy, 1, message, effects);
+  lane.apply(copy, 1, message, effects);
+}
+
+void SimNode::send(std::uint16_t from, Place place, std::vector<Hop> hops, Instant now) {
+  if (place == nowhere) return;
+  const MemberNumber member = member_of(place);
+  if (member != options_.member) {
+    return peers_.io->core().send(place, shards_[from]->settings().cluster.losses_of(member), hops,
+                                  own_store(now), options_.file->directory.format_version);
+  }
+  for (Hop& hop : hops) boxes_[shard_in(place)].hops.push_back(std::move(hop));
 }
 
 void SimNode::fetch(std::uint16_t shard, Fetch& wanted) {
@@ -320,8 +346,11 @@ bool SimNode::carry_out(std::uint16_t shard) {
   if (std::exchange(output.resume_commits, false)) committer_->resume(shard);
   submitted_[shard] += output.units.size();
   if (!output.units.empty()) committer_->submit(shard, std::exchange(output.units, {}));
-  if (replication_) replication_->core().propose(shards_[shard]->take_proposals());
-  tell_news();
+  if (replication_) {
+    std::vector<LaneProposal> proposals = shards_[shard]->take_proposals();
+    if (!proposals.empty()) replication_->propose(std::move(proposals));
+  }
+  if (routes_.has_news()) peers_.has_new_routes = true;
   for (auto& [place, hops] : shards_[shard]->take_remote_hops())
     send(shard, place, std::move(hops), now_);
   for (std::uint16_t to = 0; to < options_.shards; ++to) {
@@ -413,9 +442,8 @@ std::size_t SimNode::drop_journal(const std::set<MessageId>& unanswered) {
 }
 
 bool SimNode::idle() const {
-  const bool has_mail = !settled_.empty() || !std::ranges::all_of(boxes_, &SimMail::empty);
-  return !has_mail && committer_->idle() && (!moves_ || moves_->idle()) &&
-         (!replication_ || replication_->is_idle());
+  return std::ranges::all_of(boxes_, &SimMail::empty) && committer_->idle() &&
+         is_cluster_thread_idle();
 }
 
 void SimNode::crash(bool by_lanes) {

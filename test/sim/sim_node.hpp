@@ -18,10 +18,6 @@
 #include <vector>
 
 #include "broker/mqtt/routing/node_routes.hpp"
-#include "broker/session/hop/node_mail.hpp"
-#include "broker/session/peer/peer_clock.hpp"
-#include "broker/session/peer/peer_liveness.hpp"
-#include "broker/session/peer/route_sync.hpp"
 #include "broker/session/state/recovery.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/start/store_layers.hpp"
@@ -33,13 +29,14 @@
 #include "test/sim/sim_mail.hpp"
 #include "test/sim/sim_moves.hpp"
 #include "test/sim/sim_node_options.hpp"
-#include "test/sim/sim_replication.hpp"
+#include "test/sim/sim_peer_io.hpp"
+#include "test/sim/sim_replica_io.hpp"
 #include "test/support/history.hpp"
 #include "test/support/memory_pages.hpp"
 
 namespace naru::test {
 
-class SimNode final : private broker::LivenessHost {
+class SimNode final {
  public:
   SimNode(storage::FaultKv& disk, SimNodeOptions options, Rng rng);
 
@@ -84,19 +81,20 @@ class SimNode final : private broker::LivenessHost {
   // What the wall clock showed at which store time, as NodeStore::clock.
   const storage::ClockRow& clock_row() const { return store_.clock; }
 
-  // ---- other nodes, as NodeCluster has them ----
-  static cluster::NodeId id_of(broker::MemberNumber member);
-  void use_links(LinkEnds& links) { peers_.links = &links; }
+  // ---- other nodes ----
+  static cluster::NodeId id_of(broker::MemberNumber member) { return SimPeerIo::id_of(member); }
+  void use_links(LinkEnds& links) { peers_.io->use_links(links); }
   void set_time(Instant now) { now_ = options_.clock.local(now); }
   Instant time() const { return now_; }  // By its own clock.
   // A link to that one is open: what is said on it from now on arrives in order, until lose().
-  void meet(broker::MemberNumber peer);
-  void hear(broker::MemberNumber peer, BytesView mail, Instant now);
-  void lose(broker::MemberNumber peer);
-  void on_link_reset(broker::MemberNumber peer);
+  void meet(broker::MemberNumber peer) { peers_.io->open(peer); }
+  void hear(broker::MemberNumber peer, BytesView mail, Instant at);
+  void lose(broker::MemberNumber peer) { peers_.io->close(peer); }
+  void on_acknowledged() { peers_.io->core().on_acknowledged(); }
+  void on_link_reset(broker::MemberNumber peer) { peers_.io->core().on_link_reset(id_of(peer)); }
   // Takes membership's verdict. Returns false if the link is to be given up.
   bool keeps_links(broker::MemberNumber peer, bool is_dead);
-  void check_liveness();
+  void check_liveness();  // Ticks the PeerCore, if that is due.
   // Returns true if a shard would then acknowledge a publish by the routes that it has of the peer.
   bool relies_on(broker::MemberNumber peer, Instant at) const;
   // Raft's clock jumps ahead, and the wall clock is set anew.
@@ -104,9 +102,7 @@ class SimNode final : private broker::LivenessHost {
   // As `naru nodes --forget`. REQUIRES: this node knows that the peer is dead.
   void remove_member(broker::MemberNumber peer);
   const broker::NodeRoutes& routes() const { return routes_; }
-  std::vector<std::pair<broker::MemberNumber, Bytes>> take_mail() {
-    return std::exchange(away_, {});
-  }
+  SimPeerIo::Mail take_mail() { return peers_.io->take_mail(); }
 
   // The process dies. by_lanes: every lane keeps a prefix of its own of what was under way.
   void crash(bool by_lanes);
@@ -116,7 +112,7 @@ class SimNode final : private broker::LivenessHost {
   std::vector<broker::Answered> take_answered() { return std::exchange(answered_, {}); }
 
   SimMoves* moves() { return moves_.get(); }
-  SimReplication* replication() { return replication_.get(); }  // Null unless it is replicated.
+  SimReplicaIo* replication() { return replication_.get(); }  // Null unless it is replicated.
   broker::ShardCore& shard(std::uint16_t number) { return *shards_[number]; }
   std::uint16_t shards() const { return options_.shards; }
   broker::LaneShard& home_of(broker::LaneId lane) {
@@ -145,36 +141,13 @@ class SimNode final : private broker::LivenessHost {
   using Sockets = std::map<broker::ConnectionId, Socket>;
 
   struct Peers {
-    LinkEnds* links = nullptr;
-    cluster::Directory fixed;  // The members of a cluster without SimClusterFile.
-    std::map<broker::MemberNumber, broker::PeerClock> clocks;
-    std::unique_ptr<broker::RouteSync<broker::NodeRoutes>> routes;
-    std::map<broker::MemberNumber, std::uint32_t> losses;  // As ClusterView has them.
-    std::size_t pending_views = 0;
-    Instant check_at;
+    std::unique_ptr<SimPeerIo> io;  // Null unless the node is a member.
+    Instant tick_at;
+    bool has_new_routes = false;  // Since the last checksum.
     Duration raft_ahead{};
     std::unique_ptr<broker::ClusterClock> clock;
   };
 
-  Instant now() const override { return now_; }
-  const cluster::DirectoryMember* member(const cluster::NodeId& node) const override;
-  bool hangs(const cluster::NodeId&) const override {
-    return peers_.clock && !peers_.clock->is_settled();
-  }
-  Instant leased_until(const cluster::NodeId& node) const override;
-  Instant peer_leased_until(const cluster::NodeId& node) const override;
-  void lend(const cluster::NodeId& node, bool lends) override;
-  void give_up_links(const cluster::NodeId& node) override;
-  void send_greeting(const cluster::NodeId& node) override;
-  void update_view() override { use_view(); }
-  bool has_pending_view() const override { return peers_.pending_views != 0; }
-  void set_good_until(Instant until) override { routes_.set_good_until(until); }
-  void on_greeted(broker::MemberNumber peer) override;
-  void on_lost(const cluster::DirectoryMember& peer) override;
-  void on_absent(const cluster::DirectoryMember&, Absence) override {}
-
-  const cluster::Directory& directory() const;
-  broker::PeerStates& states() { return liveness_.states(); }
   void start_peers();
   WallMillis wall(Instant local) const;
   WallMillis system_wall(Instant local) const;
@@ -183,7 +156,6 @@ class SimNode final : private broker::LivenessHost {
   }
   StoreMillis skipped() const { return static_cast<StoreMillis>(options_.clock.skipped.count()); }
   broker::ClockReading read_clocks() const { return {now_, system_wall(now_), store_now(now_)}; }
-  void send_probe(broker::MemberNumber peer, const Bytes& probe);
   std::function<StoreMillis(WallMillis)> store_time_of(Instant now) const;
   void follow(const storage::Record& record);
   void adopt(std::uint16_t shard, LinkId link, Bytes unread);
@@ -193,18 +165,13 @@ class SimNode final : private broker::LivenessHost {
   bool carry_out(std::uint16_t shard);
   void fetch(std::uint16_t shard, broker::Fetch& wanted);
   void drop(std::uint16_t shard, broker::ConnectionId id);
-  // Each shard takes it over in its next turn; what follows from that, in the one after.
-  void use_view(std::function<void()> done = [] {});
-  void tell_all(broker::MemberNumber peer);
+  void set_terms();
   void make_moves(std::uint64_t id, std::uint32_t incarnation);
   void make_replication(std::uint32_t incarnation);
   void recover_lanes(std::uint64_t node, Instant now);
-  void on_replicated_directory(const cluster::Directory& directory);
-  void forget_removed(const cluster::Directory& directory);
-  void on_directory(const cluster::Directory& directory);
-  void place(const cluster::Directory& directory);
-  void tell_news();
-  void forget_routes();
+  void serve_peers();
+  void run_cluster_thread();
+  bool is_cluster_thread_idle() const;
   void send(std::uint16_t from, broker::Place place, std::vector<broker::Hop> hops, Instant now);
 
   storage::FaultKv& disk_;
@@ -221,10 +188,7 @@ class SimNode final : private broker::LivenessHost {
   // Pages of three entries, of which some cannot be written.
   MemoryPages queue_pages_{3 * broker::QueueEntries::stored_entry_bytes, 7};
   broker::NodeRoutes routes_;
-  broker::PeerLiveness liveness_;
   Peers peers_;
-  std::vector<std::function<void()>> settled_;  // What use_view() was given, when it is due.
-  std::vector<std::pair<broker::MemberNumber, Bytes>> away_;  // Mail.
   SimGate gate_{options_.acl};
   std::vector<std::unique_ptr<broker::ShardCore>> shards_;
   std::vector<broker::LaneState> followers_;     // By lane.
@@ -236,7 +200,7 @@ class SimNode final : private broker::LivenessHost {
   boost::unordered_flat_map<LinkId, Ending> endings_;
   std::optional<ModelCommitter> committer_;
   std::unique_ptr<SimMoves> moves_;
-  std::unique_ptr<SimReplication> replication_;
+  std::unique_ptr<SimReplicaIo> replication_;
   broker::Recovered recovered_;
   struct Counts {
     std::uint64_t connections = 0, turns = 0;

@@ -7,7 +7,6 @@
 
 #include <cstdint>
 #include <string>
-#include <vector>
 
 #include "broker/replication/host/replication_host.hpp"
 #include "broker/rules/rule.hpp"
@@ -47,12 +46,10 @@ struct SimNodeOptions {
   // Lines of an ACL file, which a gateway needs. Ordinary topics stay open to every client.
   std::string acl;
   broker::ReplicationSettings replication;  // Its member number is filled in.
-  // Where it belongs to a cluster: its number there, and who is home to each lane.
-  broker::MemberNumber member = 0;
-  std::vector<broker::MemberNumber> homes, members;
+  broker::MemberNumber member = 0;          // Its number in a cluster, which then needs `file`.
   // If it is set, the node runs a ClusterClock and stores its leads there.
   broker::ClusterClock::Leads* leads = nullptr;
-  struct SimClusterFile* file = nullptr;  // Then lanes may move, and it says where they are.
+  struct SimClusterFile* file = nullptr;  // Has the directory of its cluster.
 };
 
 }  // namespace naru::test

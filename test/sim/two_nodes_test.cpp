@@ -36,14 +36,19 @@ class TwoNodes {
   };
 
   TwoNodes() {
+    cluster::ClusterId id;
+    id.bytes[0] = 1;
+    cluster::Directory directory = cluster::create_directory(
+        id, "sim", {{SimNode::id_of(first), {}}, {SimNode::id_of(second), {}}});
+    for (LaneId lane = 0; lane < cluster::lane_count; ++lane) {
+      directory.lanes[lane].home = static_cast<MemberNumber>(lane % 2 + 1);
+    }
     for (const MemberNumber member : {first, second}) {
       SimNodeOptions options;
       options.shards = 1;
       options.member = member;
-      options.members = {first, second};
-      for (LaneId lane = 0; lane < cluster::lane_count; ++lane) {
-        options.homes.push_back(static_cast<MemberNumber>(lane % 2 + 1));
-      }
+      options.file = &files_[member - 1u];
+      options.file->directory = directory;
       nodes_[member - 1u].emplace(disks_[member - 1u], std::move(options), Rng{member});
       node(member).start(now_);
     }
@@ -169,6 +174,7 @@ class TwoNodes {
   }
 
   std::array<storage::FaultKv, 2> disks_;
+  std::array<SimClusterFile, 2> files_;
   std::array<std::optional<SimNode>, 2> nodes_;
   std::deque<Mail> mail_;
   bool is_linked_ = false;
