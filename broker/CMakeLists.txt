@@ -85,6 +85,7 @@ precompiled_header(shard ${ASIO_HEADERS} <broker/shard/shard_core.hpp>)
 naru_library(shard)
 naru_library(shard/loop PCH shard)
 naru_library(start PCH shard)
+naru_library(shard/retention PCH shard)
 
 naru_library(peers)
 

@@ -14,10 +14,10 @@
 #include "broker/app/node/early_trim.hpp"
 #include "broker/app/node/reloader.hpp"
 #include "broker/app/pipeline/left_event_streams.hpp"
+#include "broker/app/store/node_retention.hpp"
 #include "broker/app/store/scrubber.hpp"
 #include "broker/app/store/space_keeper.hpp"
 #include "broker/app/store/store_verifier.hpp"
-#include "broker/app/store/stream_keeper.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "storage/base/behaviour_table.hpp"
 #include "storage/base/log.hpp"
@@ -121,7 +121,7 @@ void Housekeeper::run() {
         shards_[0]->context(), ask_stream_bytes(&control_, std::move(stream), lanes),
         [then = std::move(then)](const std::exception_ptr&, std::uint64_t bytes) { then(bytes); });
   };
-  StreamKeeper stream_keeper{shards_, membership_.reader_of(store_), ask_bytes};
+  NodeRetention retention{shards_, membership_.reader_of(store_), ask_bytes};
   StoreVerifier verifier{clock_.system(), store_, config_.store_verify_interval};
   DamageRepair repair{config_, store_, membership_};
   EarlyTrim early_trim{shards_[0]->context(), control_, store_};
@@ -146,7 +146,7 @@ void Housekeeper::run() {
     if (clock_.now() < next) continue;
     next = clock_.now() + round_interval;
     do_round(++round);
-    stream_keeper.tick(undisputed(rules_.streams(), membership_), store_.clock, clock_.store_now());
+    retention.tick(undisputed(rules_.streams(), membership_), store_.clock, clock_.store_now());
     left_streams.tick(round);
     scrubber.tick();
     const bool is_short = !resources_.disk().room().streams;

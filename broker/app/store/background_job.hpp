@@ -15,7 +15,10 @@ namespace naru::broker {
 
 class BackgroundJob {
  public:
-  ~BackgroundJob() {
+  ~BackgroundJob() { cancel(); }
+
+  // Returns when the function has ended. No other one may be started afterwards.
+  void cancel() {
     is_cancelled = true;
     if (result_.valid()) result_.wait();
   }
@@ -29,7 +32,7 @@ class BackgroundJob {
     result_ = std::async(std::launch::async, std::move(work));
   }
 
-  std::atomic<bool> is_cancelled{false};  // Set by the destructor. The function must end soon.
+  std::atomic<bool> is_cancelled{false};  // Set by cancel(). The function must end soon.
 
  private:
   std::future<void> result_;

@@ -6,6 +6,7 @@
 #include "broker/fleet/device/device_tags.hpp"
 #include "broker/fleet/erasure/state_erasure.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
+#include "broker/session/context/planted_fault.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "storage/base/invariant.hpp"
 #include "storage/tables/schema.hpp"
@@ -54,7 +55,8 @@ void DeviceErasure::step(LaneShard& lanes, LaneFleet& fleet, std::uint64_t reque
       unit.submit(true);
       parts.outboxes.drop_waiting(lane, scope_.device);
     } else {
-      erase_range(lane, parts, fleet, unit);
+      if (lanes.context().settings.planted != PlantedFault::keep_erased_state)
+        erase_range(lane, parts, fleet, unit);
       unit.submit(true);
     }
     stage_ = Stage::change_log;

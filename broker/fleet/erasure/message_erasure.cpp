@@ -5,6 +5,7 @@
 
 #include "broker/fleet/erasure/erasure_matcher.hpp"
 #include "broker/fleet/erasure/lane_erasures.hpp"
+#include "broker/session/context/planted_fault.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "storage/base/invariant.hpp"
 
@@ -62,7 +63,9 @@ std::vector<LaneId> erase_stream_records(LaneShard& lanes, const storage::Erasur
     if (!lanes.context().decides(lane.lane()) || owners == named.end()) return;
     UnitDraft& unit = units.of(lane.lane());
     drop_paced_parts(lane, lanes.streams().paces(), scope, unit);
-    add_stream_erasures(lane, lanes.streams(), scope, owners->second, unit);
+    static const NamedRecords::mapped_type none;
+    const bool spares = lanes.context().settings.planted == PlantedFault::spare_late_uploads;
+    add_stream_erasures(lane, lanes.streams(), scope, spares ? none : owners->second, unit);
     led.push_back(lane.lane());
   });
   units.submit(request, true);

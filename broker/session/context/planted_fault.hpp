@@ -31,6 +31,11 @@ enum class PlantedFault : std::uint8_t {
   skip_sink_backlog,       // A sink that starts continues at the end of each lane.
   ignore_target_position,  // An exactly-once sink resends what its target says that it has.
   skip_writer_fence,       // A new leader's sink does not ask what the former writer has sent.
+  // Of retention and erasure.
+  halve_retention,     // Records are deleted at half of their retention.
+  delete_unread_span,  // The size limit deletes a span that it would have to read first.
+  spare_late_uploads,  // An erasure of a range omits the records that were received after it.
+  keep_erased_state,   // An erasure of a range leaves its values in the device's state.
 
   // Of a node in a cluster.
   ack_spooled_early,      // A publish for a node that is away is acknowledged before it is on disk.

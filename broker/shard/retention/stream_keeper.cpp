@@ -1,15 +1,16 @@
-#include "broker/app/store/stream_keeper.hpp"
+// broker/shard/retention/stream_keeper.cpp
+#include "broker/shard/retention/stream_keeper.hpp"
 
 #include <algorithm>
 #include <map>
-#include <mutex>
 #include <set>
 
+#include "broker/session/context/planted_fault.hpp"
 #include "broker/session/leader/lane_streams.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/stream/size_limit.hpp"
 #include "cluster/lanes/lane_id.hpp"
-#include "storage/base/log.hpp"
+#include "storage/base/invariant.hpp"
 #include "storage/tables/schema.hpp"
 #include "storage/tables/stream_scan.hpp"
 
@@ -17,18 +18,26 @@ namespace naru::broker {
 
 namespace {
 
-using AllShards = std::vector<std::unique_ptr<Shard>>;
-
 // Then the list is made again, so that a small stream does not wait for all of a large one.
 constexpr Seconds span_reads_time{5};
 constexpr StoreMillis span_read_retry = 60'000;
 
 // What the shards report about the lanes that they lead.
 struct SizeSurvey {
-  std::mutex mutex;
   std::size_t answers = 0;
   std::bitset<cluster::lane_count> led;
   SpansOfLanes spans;
+
+  void add_lanes(ShardCore& core, const Bytes& stream) {
+    core.lanes().each_lane([&](const LaneState& lane) {
+      if (!core.lanes().context().decides(lane.lane())) return;
+      NARU_INVARIANT(!led[lane.lane()]);  // It would count twice.
+      led.set(lane.lane());
+      const auto found = lane.streams().find(stream);
+      if (found != lane.streams().end()) spans[lane.lane()] = found->second.spans().all();
+    });
+    ++answers;
+  }
 };
 
 // A node can keep its lanes' share of the limit. While lanes arrive or leave one by one, a few busy
@@ -64,24 +73,36 @@ bool may_exceed(const SpansOfLanes& lanes, std::uint64_t limit) {
   return bytes > limit;
 }
 
-void trim_lanes(const AllShards& shards, const Bytes& stream,
-                const LaneStreams::FirstToKeep& first_to_keep) {
-  for (const auto& shard : shards) {
-    shard->post([stream, first_to_keep](ShardCore& core) {
-      core.lanes().streams().enforce_retention(stream, first_to_keep);
-    });
+// Returns true if the plan deletes nothing, or the exact sizes alone exceed the limit.
+bool is_proven(const SizePlan& plan, const SpansOfLanes& lanes, std::uint64_t limit) {
+  std::uint64_t bytes = 0;
+  for (const auto& [lane, spans] : lanes) {
+    for (const RecordSpan& span : spans)
+      bytes += span.size == RecordSpan::Size::exact ? span.bytes : 0;
   }
+  return plan.first_to_keep.empty() || bytes > limit;
+}
+
+void post_to_shards(RetentionHost& host, const std::function<void(ShardCore&)>& work) {
+  for (std::size_t shard = 0; shard < host.shards(); ++shard) host.post(shard, work);
+}
+
+void trim_lanes(RetentionHost& host, const Bytes& stream,
+                const LaneStreams::FirstToKeep& first_to_keep) {
+  post_to_shards(host, [stream, first_to_keep](ShardCore& core) {
+    core.lanes().streams().enforce_retention(stream, first_to_keep);
+  });
 }
 
 Result<RecordSpans> read_span(const storage::KvStore& store, LaneId lane, BytesView stream,
-                              const RecordSpan& span, const std::atomic<bool>& is_cancelled) {
+                              const RecordSpan& span, const RetentionHost& host) {
   RecordSpans found;
   const auto add = [&](std::uint64_t offset, const storage::StreamRow& row) {
     storage::MessageView message;
     if (row.message && storage::decode_message(*row.message, message))
       found.add(offset, row.key.size() + row.message->size(), message.stamp.received_at);
   };
-  for (std::uint64_t next = span.begin; next < span.end && !is_cancelled;) {
+  for (std::uint64_t next = span.begin; next < span.end && !host.is_cancelled();) {
     const auto reached = storage::scan_stream_step(store, {lane, stream, next}, span.end, add);
     if (!reached) return reached.error();
     next = *reached;
@@ -102,109 +123,93 @@ struct StreamKeeper::Read {
 // Any thread.
 class StreamKeeper::ReadList {
  public:
+  explicit ReadList(std::shared_ptr<RetentionHost> host) : host_(std::move(host)) {}
+
   void add(Read read) {
-    const std::lock_guard lock{mutex_};
-    reads_.try_emplace({read.stream, read.lane, read.since ? 0 : read.span.end}, read);
+    NARU_INVARIANT(read.span.begin < read.span.end);
+    host_->run_exclusively([&] {
+      reads_.try_emplace({read.stream, read.lane, read.since ? 0 : read.span.end}, read);
+    });
   }
   // Returns the smallest first.
   std::vector<Read> sorted() {
-    const std::lock_guard lock{mutex_};
     std::vector<Read> reads;
-    reads.reserve(reads_.size());
-    for (const auto& [name, read] : reads_) reads.push_back(read);
+    host_->run_exclusively([&] {
+      for (const auto& [name, read] : reads_) reads.push_back(read);
+    });
     std::ranges::sort(reads, {}, [](const Read& read) { return read.span.bytes; });
     return reads;
   }
 
  private:
-  std::mutex mutex_;
+  const std::shared_ptr<RetentionHost> host_;
   std::map<std::tuple<Bytes, LaneId, std::uint64_t>, Read> reads_;
 };
 
-void tell_of_left_streams(const AllShards& shards, const std::vector<StreamConfig>& streams) {
-  std::map<Bytes, std::uint64_t> left;
-  for (const auto& shard : shards) {
-    shard->core().lanes().each_lane([&](const LaneState& lane) {
-      for (const auto& [name, stream] : lane.streams()) left[name] += stream.records();
-    });
-  }
-  for (const StreamConfig& each : streams) left.erase(each.name);
-  for (const auto& [name, records] : left) {
-    if (records == 0) continue;
-    log(Severity::notice, "stream_left",
-        {{"stream", name},
-         {"records", records},
-         {"text",
-          "the stream is no longer configured; its records are kept until you run `naru stream "
-          "clear`, but events of alerts and trips still expire"}});
-  }
-}
-
-void StreamKeeper::tick(const std::vector<StreamConfig>& streams, const storage::ClockRow& clock,
+void StreamKeeper::tick(const std::vector<StreamRetention>& streams, const storage::ClockRow& clock,
                         StoreMillis now) {
   std::vector<Read> reads = wanted_ ? wanted_->sorted() : std::vector<Read>{};
   std::erase_if(reads, [this](const Read& read) { return !is_due(read); });
-  if (!reads.empty()) reading_.start([this, reads, clock, now] { read_spans(reads, clock, now); });
-  wanted_ = reading_.is_running() || now < paused_until_ ? nullptr : std::make_shared<ReadList>();
+  if (!reads.empty()) {
+    NARU_INVARIANT(!host_->is_reading());
+    host_->start_reading([this, reads, clock, now] { read_spans(reads, clock, now); });
+  }
+  wanted_ =
+      host_->is_reading() || now < paused_until_ ? nullptr : std::make_shared<ReadList>(host_);
   trim_by_age(streams, now);
-  for (const StreamConfig& stream : streams) {
-    if (stream.retention_bytes != 0) trim_by_size(stream.name, stream.retention_bytes);
+  for (const StreamRetention& each : streams) {
+    if (each.bytes != 0) trim_by_size(each.stream, each.bytes);
   }
 }
 
 // Each shard is woken once for all streams.
-void StreamKeeper::trim_by_age(const std::vector<StreamConfig>& streams, StoreMillis now) {
-  std::vector<std::pair<Bytes, LaneStreams::FirstToKeep>> trims;
-  trims.reserve(streams.size());
-  for (const StreamConfig& each : streams) {
-    const StoreMillis since = now - static_cast<StoreMillis>(each.retention.count());
-    trims.emplace_back(each.name, [stream = each.name, since, wanted = wanted_](
-                                      LaneId lane, const StreamLane& records) {
-      const std::uint64_t point = std::max(records.first(), records.trim_point(since));
-      const RecordSpan undated{point, records.dates().first(records.end())};
-      if (wanted && undated.begin < undated.end) wanted->add({stream, lane, undated, since});
-      return point;
-    });
-  }
-  for (const auto& shard : shards_) {
-    shard->post([trims](ShardCore& core) {
-      for (const auto& [stream, first_to_keep] : trims)
-        core.lanes().streams().enforce_retention(stream, first_to_keep);
-    });
-  }
+void StreamKeeper::trim_by_age(const std::vector<StreamRetention>& streams, StoreMillis now) {
+  post_to_shards(*host_, [streams, now, wanted = wanted_](ShardCore& core) {
+    const int divisor = core.settings().planted == PlantedFault::halve_retention ? 2 : 1;
+    for (const StreamRetention& each : streams) {
+      const StoreMillis since = now - static_cast<StoreMillis>(each.age.count() / divisor);
+      const auto first_to_keep = [&](LaneId lane, const StreamLane& records) {
+        const std::uint64_t point = std::max(records.first(), records.trim_point(since));
+        const RecordSpan undated{point, records.dates().first(records.end())};
+        if (wanted && undated.begin < undated.end) wanted->add({each.stream, lane, undated, since});
+        return point;
+      };
+      core.lanes().streams().enforce_retention(each.stream, std::cref(first_to_keep));
+    }
+  });
 }
 
 // The shard that answers last makes the plan.
 void StreamKeeper::trim_by_size(const Bytes& stream, std::uint64_t limit) {
-  const auto survey_lanes = [survey = std::make_shared<SizeSurvey>(), &shards = shards_,
-                             wanted = wanted_, ask_bytes = ask_bytes_, stream,
-                             limit](ShardCore& core) {
-    const std::lock_guard lock{survey->mutex};
-    core.lanes().each_lane([&](const LaneState& lane) {
-      if (!core.lanes().context().decides(lane.lane())) return;
-      survey->led.set(lane.lane());
-      const auto found = lane.streams().find(stream);
-      if (found != lane.streams().end()) survey->spans[lane.lane()] = found->second.spans().all();
+  post_to_shards(*host_, [survey = std::make_shared<SizeSurvey>(), host = host_, wanted = wanted_,
+                          stream, limit](ShardCore& core) {
+    bool is_last = false;
+    host->run_exclusively([&] {
+      survey->add_lanes(core, stream);
+      is_last = survey->answers == host->shards();
     });
-    if (++survey->answers != shards.size()) return;
+    if (!is_last) return;
     const std::uint64_t share = share_of_limit(limit, survey->led.count(), core.settings());
     if (!may_exceed(survey->spans, share)) return;
-    const auto trim = [survey, &shards, wanted, stream, limit, share](std::uint64_t elsewhere) {
-      const SizePlan plan = plan_size_limit(
-          survey->spans, std::max(share, part_of_limit(limit, survey->spans, elsewhere)));
+    const bool deletes_unread = core.settings().planted == PlantedFault::delete_unread_span;
+    const auto trim = [survey, host, wanted, stream, limit, share,
+                       deletes_unread](std::uint64_t elsewhere) {
+      const std::uint64_t own = std::max(share, part_of_limit(limit, survey->spans, elsewhere));
+      SizePlan plan = plan_size_limit(survey->spans, own);
+      NARU_INVARIANT(is_proven(plan, survey->spans, own));
       for (const auto& [lane, span] : plan.to_read) {
         if (wanted) wanted->add({stream, lane, span});
+        if (deletes_unread) plan.first_to_keep[lane] = span.end;
       }
-      trim_lanes(shards, stream, [points = plan.first_to_keep](LaneId lane, const StreamLane&) {
+      trim_lanes(*host, stream, [points = plan.first_to_keep](LaneId lane, const StreamLane&) {
         return points.contains(lane) ? points.at(lane) : 0;
       });
     };
     // A node can also keep what the others leave unused, so a lane's move deletes nothing.
     const bool can_ask =
         !survey->led.all() && core.settings().cluster.supports(feature::stream_facts);
-    can_ask ? ask_bytes(stream, ~survey->led, trim) : trim(UINT64_MAX);
-  };
-  for (const auto& shard : shards_) shard->post(survey_lanes);
+    can_ask ? host->ask_bytes(stream, ~survey->led, trim) : trim(UINT64_MAX);
+  });
 }
 
 // Undated records are deleted about once a minute, as dated ones are.
@@ -215,11 +220,11 @@ bool StreamKeeper::is_due(const Read& read) const {
 }
 
 Result<void> StreamKeeper::measure(const Read& read, const StoreTime& store_time) {
-  auto found = read_span(store_, read.lane, read.stream, read.span, reading_.is_cancelled);
+  auto found = read_span(store_, read.lane, read.stream, read.span, *host_);
   if (!found) return found.error();
-  if (reading_.is_cancelled) return {};
+  if (host_->is_cancelled()) return {};
   found->date_by_receipt(store_time);
-  shards_[read.lane % shards_.size()]->post([read, spans = std::move(*found)](ShardCore& core) {
+  host_->post(read.lane % host_->shards(), [read, spans = std::move(*found)](ShardCore& core) {
     if (core.lanes().leads(read.lane))
       core.lanes().lane(read.lane).stream(read.stream).on_read(read.span, spans);
   });
@@ -234,7 +239,7 @@ Result<void> StreamKeeper::trim_undated(const Read& read, StoreMillis since,
                                 storage::stream_key(read.lane, read.stream, read.span.end));
   StoreMillis& oldest = oldest_undated_[{read.stream, read.lane}] = since;
   std::uint64_t point = 0;
-  for (storage::StreamRow row; rows->valid() && !reading_.is_cancelled; rows->next()) {
+  for (storage::StreamRow row; rows->valid() && !host_->is_cancelled(); rows->next()) {
     storage::MessageView message;
     const auto key = storage::StreamRecordKey::parse(rows->key());
     if (!key || !storage::decode_row(rows->value(), row) || !row.message ||
@@ -244,7 +249,7 @@ Result<void> StreamKeeper::trim_undated(const Read& read, StoreMillis since,
     if (!is_earlier(oldest, since)) break;
     point = key->offset + 1;
   }
-  trim_lanes(shards_, read.stream, [own = read.lane, point](LaneId lane, const StreamLane&) {
+  trim_lanes(*host_, read.stream, [own = read.lane, point](LaneId lane, const StreamLane&) {
     return lane == own ? point : 0;
   });
   return rows->status();
@@ -252,7 +257,7 @@ Result<void> StreamKeeper::trim_undated(const Read& read, StoreMillis since,
 
 void StreamKeeper::read_spans(const std::vector<Read>& reads, const storage::ClockRow& clock,
                               StoreMillis now) {
-  const Instant end = SystemClock{}.now() + span_reads_time;
+  const Instant end = host_->now() + span_reads_time;
   const StoreTime store_time = [&](WallMillis at) {
     return storage::latest_store_time(clock, at, now);
   };
@@ -260,11 +265,10 @@ void StreamKeeper::read_spans(const std::vector<Read>& reads, const storage::Clo
     const Result<void> done =
         read.since ? trim_undated(read, *read.since, store_time) : measure(read, store_time);
     if (!done) {
-      log(Severity::warning, "stream_not_measured",
-          {{"stream", read.stream}, {"lane", read.lane}, {"reason", done.error().text}});
+      host_->log_failed_read(read.stream, read.lane, done.error());
       paused_until_ = now + span_read_retry;
     }
-    if (reading_.is_cancelled || SystemClock{}.now() >= end) return;
+    if (host_->is_cancelled() || host_->now() >= end) return;
   }
 }
 
