@@ -1,15 +1,12 @@
 // broker/app/store/scrubber.cpp
 #include "broker/app/store/scrubber.hpp"
 
-#include <algorithm>
 #include <utility>
 
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
 namespace {
-
-constexpr Seconds scrub_pause_max{3'600}, scrub_retry{60};
 
 bool holds_no_lanes(const storage::KvStore& store) {
   return !store.scan(storage::Family::stream, {}, {})->valid() &&
@@ -22,8 +19,7 @@ Scrubber::Scrubber(const Clock& clock, NodeStore& store, bool is_in_cluster, Pur
     : clock_(clock),
       store_(store),
       purge_logs_(std::move(purge_logs)),
-      paused_until_(clock.now()),
-      routine_at_(is_in_cluster ? clock.now() + scrub_retry : Instant::never()) {}
+      schedule_(clock.now(), is_in_cluster) {}
 
 // A scrub that has begun takes as long as the store needs, so only the wait before it counts.
 void Scrubber::check_wait() {
@@ -31,7 +27,8 @@ void Scrubber::check_wait() {
     waiting_since_ = clock_.now();
     store_.erasures.is_scrub_overdue = false;
   } else if (!is_rewriting_ &&
-             clock_.now() - waiting_since_.load() > scrub_pause_max + scrub_retry &&
+             clock_.now() - waiting_since_.load() >
+                 ScrubSchedule::pause_max + ScrubSchedule::retry &&
              !store_.erasures.is_scrub_overdue.exchange(true)) {
     log(Severity::warning, "store_not_scrubbed",
         {{"reason", "no scrub has succeeded for over an hour; lane moves and refills delay it"}});
@@ -42,21 +39,10 @@ void Scrubber::tick() {
   check_wait();
   if (job_.is_running()) return;
   const std::uint64_t serial = store_.erasures.index.pending();
-  if (!is_due(serial)) return;
-  unsettled_ticks_ = 0;
-  job_.start([this, serial] { paused_until_ = scrub_and_log(serial); });
-}
-
-bool Scrubber::is_due(std::uint64_t serial) {
-  constexpr unsigned unsettled_ticks_max = 30;
-  const bool is_settled = std::exchange(last_serial_, serial) == serial;
-  // While a lane arrives, the journal would keep all its entries.
-  if (clock_.now() < paused_until_ || store_.horizon.is_held()) return false;
-  if (serial != 0) return is_settled || ++unsettled_ticks_ > unsettled_ticks_max;
-  // A witness or a drained node stores no erasure, but has logs, retained messages or old files.
-  if (clock_.now() < routine_at_) return false;
-  routine_at_ = clock_.now() + scrub_pause_max;
-  return holds_no_lanes(*store_.kv);
+  using enum ScrubSchedule::Due;
+  const ScrubSchedule::Due due = schedule_.tick(clock_.now(), serial, store_.horizon.is_held());
+  if (due == for_erasures || (due == if_without_lanes && holds_no_lanes(*store_.kv)))
+    job_.start([this, serial] { scrub_and_log(serial); });
 }
 
 Result<void> Scrubber::scrub(std::uint64_t serial) {
@@ -66,14 +52,13 @@ Result<void> Scrubber::scrub(std::uint64_t serial) {
   return store_.erasures.index.finish(*store_.kv, serial, job_.is_cancelled);
 }
 
-Instant Scrubber::scrub_and_log(std::uint64_t serial) {
-  constexpr int pause_over_work = 10;
+void Scrubber::scrub_and_log(std::uint64_t serial) {
   if (purge_logs_) {
     const auto purged = std::make_shared<std::promise<void>>();
     const std::future<void> waiting = purged->get_future();
     purge_logs_([purged] { purged->set_value(); });
     while (waiting.wait_for(Millis{50}) != std::future_status::ready) {
-      if (job_.is_cancelled) return Instant::never();
+      if (job_.is_cancelled) return;
     }
   }
   const Instant start = clock_.now();
@@ -87,7 +72,7 @@ Instant Scrubber::scrub_and_log(std::uint64_t serial) {
   if (!done) {
     if (!job_.is_cancelled)
       log(Severity::warning, "store_not_scrubbed", {{"reason", done.error().text}});
-    return clock_.now() + scrub_retry;
+    return schedule_.on_failed(clock_.now());
   }
   if (serial != 0) {
     store_.time_write.is_needed = true;  // Causes a commit, which deletes the finished erasures.
@@ -95,7 +80,7 @@ Instant Scrubber::scrub_and_log(std::uint64_t serial) {
         {{"took_ms", std::chrono::duration_cast<Millis>(took).count()},
          {"more_pending", store_.erasures.index.pending() != 0 ? "true" : "false"}});
   }
-  return clock_.now() + std::min<Duration>(pause_over_work * took, scrub_pause_max);
+  schedule_.on_scrubbed(clock_.now(), took);
 }
 
 }  // namespace naru::broker

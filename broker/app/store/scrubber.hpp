@@ -1,7 +1,7 @@
 // broker/app/store/scrubber.hpp
 //
 // Scrubber removes erased bytes from a node's files. A scrub cuts the Raft logs and rewrites the
-// whole store, so one scrub serves all erasures that have gathered, and a pause follows it.
+// whole store. ScrubSchedule decides when.
 //
 // Used on the housekeeper's thread. Each scrub has a thread of its own, which the destructor
 // cancels.
@@ -12,6 +12,7 @@
 
 #include "broker/app/store/background_job.hpp"
 #include "broker/app/store/node_store.hpp"
+#include "broker/fleet/erasure/scrub_schedule.hpp"
 
 namespace naru::broker {
 
@@ -27,18 +28,13 @@ class Scrubber {
 
  private:
   void check_wait();
-  bool is_due(std::uint64_t serial);
   Result<void> scrub(std::uint64_t serial);
-  // Returns the earliest time for the next scrub.
-  Instant scrub_and_log(std::uint64_t serial);
+  void scrub_and_log(std::uint64_t serial);
 
   const Clock& clock_;
   NodeStore& store_;
   const PurgeLogs purge_logs_;
-  Instant paused_until_;
-  Instant routine_at_;             // When a member that holds no lanes scrubs next.
-  std::uint64_t last_serial_ = 0;  // As of the previous tick.
-  unsigned unsettled_ticks_ = 0;
+  ScrubSchedule schedule_;  // The job uses it while it runs.
   std::atomic<bool> is_rewriting_{false};
   std::atomic<Instant> waiting_since_{clock_.now()};
   BackgroundJob job_;
