@@ -23,17 +23,34 @@ inline constexpr BytesView telemetry_stream = "telemetry";
 
 // What has happened to the data, as the checkers of all parts need to know it.
 struct DataEvents {
-  // It covers the car's reports that were measured in [from, to], and received before it ended.
+  // It covers the stored records that were received in [from, to], and later ones with a value that
+  // was measured then. The operator repeats the request until it is confirmed.
   struct Erasure {
     const Car* car = nullptr;
     WallMillis from = 0, to = no_event;
-    WallMillis asked_at = 0, ended_at = no_event;
-    bool is_confirmed = false;  // Otherwise, it may have erased any part of them.
+    WallMillis asked_at = 0, ended_at = no_event;  // The first request, and the answer 200.
+    bool is_confirmed = false;                     // Until then, it may have erased any part.
+
+    // An erasure of the whole car also ends its session and cancels its open commands.
+    bool is_whole() const { return from == 0 && to == no_event; }
+    // Returns false if a record of this report must survive. The broker has received the report at
+    // some time from its first attempt to `stored_by`.
+    bool may_cover(const Report& report, WallMillis stored_by = no_event) const {
+      return report.attempts != 0 && report.first_sent_at <= ended_at && report.measured_at <= to &&
+             stored_by >= from;
+    }
   };
   // What was acknowledged between the two times is gone.
   struct Restore {
     WallMillis backup_at = 0, restored_at = 0;
   };
+
+  // Returns true if an erasure may have removed a record of this report.
+  bool may_be_erased(const Car& car, std::size_t serial, WallMillis stored_by = no_event) const {
+    return std::ranges::any_of(erasures, [&](const Erasure& each) {
+      return each.car == &car && each.may_cover(car.reports()[serial], stored_by);
+    });
+  }
 
   std::vector<Erasure> erasures;
   std::vector<Restore> restores;
