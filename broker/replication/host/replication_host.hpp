@@ -1,6 +1,6 @@
 // broker/replication/host/replication_host.hpp
 //
-// What the replication cores need of their node. The server and the simulator each implement it.
+// What the replication cores need of their node. See broker/peers/replication_driver.hpp.
 //
 // Every call, and every callback, runs on the one thread that runs Replication.
 #pragma once

@@ -52,7 +52,7 @@ enum class PlantedFault : std::uint8_t {
   fire_called_off_will,  // A will is published although its client said goodbye.
 
   hide_missed,  // A node that was unreachable gets no report of what its clean sessions missed.
-  // Of what joins nodes together; SimNode plays that part.
+  // Of PeerCore and its parts.
   forget_lost_lanes,  // What the lanes of a lost node want is forgotten with it.
   reorder_news,       // News of routes reach other nodes in another order.
   keep_unwanted,      // Nobody tells other nodes that a filter is wanted no more.

@@ -7,7 +7,7 @@
 // Whole tables are sent and forgotten in steps: a pass over a million filters would stall the
 // thread, and on a slow link all else would wait behind it. Updates go between the steps.
 //
-// No IO. `Table` is NodeRoutes or SharedRoutes. The owner serializes the sending calls with its
+// No IO. `Table` has the calls of NodeRoutes. The owner serializes the sending calls with its
 // hops, which must follow the updates that they rely on. The receiving calls belong to one thread.
 #pragma once
 
