@@ -50,11 +50,6 @@ struct BridgeEvent {
   BridgeFault fault = BridgeFault::none;  // Only for Kind::down.
 };
 
-// How far the queue of our session has got, in its numbers.
-struct QueuePlace {
-  std::uint64_t acked_through = 0, last = 0;
-};
-
 class BridgeCore {
  public:
   enum class State : std::uint8_t {

@@ -28,6 +28,11 @@ struct Undeliverable {
   Bytes sender, reason;
 };
 
+// How far the queue of our session has got, in its numbers.
+struct QueuePlace {
+  std::uint64_t acked_through = 0, last = 0;
+};
+
 struct ClientQuery {
   std::vector<Bytes> patterns;      // Of the client ids to list.
   std::map<Bytes, Bytes> commands;  // By device, the topic of its next command.

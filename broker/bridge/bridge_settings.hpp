@@ -13,8 +13,16 @@
 #include "broker/bridge/topic_rule.hpp"
 #include "broker/mqtt/bridge_receipt.hpp"
 #include "storage/base/clock.hpp"
+#include "storage/base/fault_switch.hpp"
 
 namespace naru::broker {
+
+// Faults that the simulator plants in a bridge, to prove that its checkers find them.
+enum class PlantedBridgeFault : std::uint8_t {
+  none,
+  ack_unanswered,  // The publishes in flight on a lost link count as delivered.
+  hide_age,        // A message that has waited is sent as a new one.
+};
 
 // How it says CONNECT to the remote broker.
 struct Greeting {
@@ -67,6 +75,7 @@ struct BridgeSettings : BridgeTiming {
   std::vector<Bytes> devices;   // Patterns of the local client ids that it attaches.
   bool relays_commands = true;  // Cleared in a cluster, where the clients can be on other nodes.
   Bytes node;                   // Our id, as broker/mqtt/bridge_path.hpp has it.
+  FaultSwitch<PlantedBridgeFault> planted;
 };
 
 }  // namespace naru::broker

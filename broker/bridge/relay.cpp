@@ -82,6 +82,9 @@ void Relay::begin(Side side, Version version, const mqtt::Connack& connack) {
 }
 
 void Relay::end(Side side) {
+  if (side == Side::remote && settings_.planted == PlantedBridgeFault::ack_unanswered) {
+    for (const auto& [id, sent] : sent_) acknowledge(Side::local, PacketType::puback, id);
+  }
   Leg& it = leg(side);
   it.output.clear();
   it.parked.clear();

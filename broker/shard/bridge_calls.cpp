@@ -113,6 +113,13 @@ storage::MessageView view_of_bridged(ShardCore& core, const BridgeMessage& messa
 
 }  // namespace
 
+QueuePlace find_queue_place(ShardCore& core, BytesView client_id) {
+  const Client* const client =
+      core.lanes().lane(cluster::lane_of(client_id)).find_client(client_id);
+  if (client == nullptr || !client->session) return {};
+  return {client->session->queue.acked_through(), client->session->queue.last()};
+}
+
 void survey_clients(ShardCore& core, const ClientQuery& query, ClientSurvey& survey) {
   const ShardCounters& all = core.counters();
   survey.drops += all.dropped_queue_full - core.lanes().parts().queues.dropped_for_clients() +
@@ -140,6 +147,12 @@ void survey_clients(ShardCore& core, const ClientQuery& query, ClientSurvey& sur
     for (const auto& [c, qos] : takers)
       depths.ready = std::max(depths.ready, filter_depth(filters_of_connection(core, *c), topic));
   }
+}
+
+void watch_replies(ShardCore& core, const CommandHandover& command,
+                   const std::function<void(Bytes)>& on_reply) {
+  core.front().handed_commands().watch(command.message.topic + "/reply",
+                                       [on_reply](BytesView payload) { on_reply(Bytes{payload}); });
 }
 
 void hand_over(ShardCore& core, const CommandHandover& command,

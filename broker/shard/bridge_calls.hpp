@@ -14,8 +14,13 @@
 
 namespace naru::broker {
 
+// Returns zeros if the client has no session. REQUIRES: this shard has the client's lane.
+QueuePlace find_queue_place(ShardCore& core, BytesView client_id);
 // Adds the clients of this shard.
 void survey_clients(ShardCore& core, const ClientQuery& query, ClientSurvey& survey);
+// Call before hand_over(). `on_reply` gets each reply that a client of this shard publishes.
+void watch_replies(ShardCore& core, const CommandHandover& command,
+                   const std::function<void(Bytes payload)>& on_reply);
 // Each client that gets the command holds a copy of `done` until it has called it.
 void hand_over(ShardCore& core, const CommandHandover& command,
                const std::function<void(bool is_acknowledged)>& done);

@@ -8,9 +8,9 @@
 
 #include <unistd.h>
 
-#include "broker/app/pipeline/date_floors.hpp"
 #include "broker/app/store/boot_log.hpp"
 #include "broker/app/store/clock_file.hpp"
+#include "broker/bridge/date_floors.hpp"
 #include "storage/base/check.hpp"
 
 namespace naru::broker {
@@ -43,9 +43,8 @@ void read_boot_log(const std::string& directory, BytesView content) {
   NARU_CHECK(age && age->least_ms == 500 && !age->is_undated);
 }
 
-[[gnu::noinline]] void check_floors(const std::string& directory, BytesView content) {
-  std::ofstream{directory + "/floors"} << clock_file_header << content;
-  DateFloors floors{directory + "/floors", this_run};
+[[gnu::noinline]] void check_floors(BytesView content) {
+  DateFloors floors{Bytes{content}, this_run};
   floors.on_connected(store_now, wall);
   for (std::uint32_t run = 0; run <= this_run; ++run)
     NARU_CHECK(floors.on_sent({.incarnation = run, .store_time = 1'000}, {}, store_now) <= wall);
@@ -58,6 +57,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   static const naru::broker::ScratchDirectory directory;
   const naru::BytesView content{reinterpret_cast<const char*>(data), size};
   naru::broker::read_boot_log(directory.path, content);
-  naru::broker::check_floors(directory.path, content);
+  naru::broker::check_floors(content);
   return 0;
 }

@@ -1,6 +1,5 @@
 #include "broker/app/node/bridge_services.hpp"
 #include "broker/session/context/bridge_lock_id.hpp"
-#include "broker/session/front/front.hpp"
 #include "broker/shard/bridge_calls.hpp"
 
 #include <sys/socket.h>
@@ -54,10 +53,7 @@ int BridgeServices::connect_here(const Bytes& client_id, const Bytes& user) {
 void BridgeServices::look_at_queue(const Bytes& client_id, std::function<void(QueuePlace)> then) {
   Shard& shard = *shards_[shard_of_key(shards_, client_id)];
   shard.post([client_id, then = std::move(then)](ShardCore& core) {
-    const Client* const client =
-        core.lanes().lane(cluster::lane_of(client_id)).find_client(client_id);
-    if (client == nullptr || !client->session) return then({});
-    then({client->session->queue.acked_through(), client->session->queue.last()});
+    then(find_queue_place(core, client_id));
   });
 }
 
@@ -83,9 +79,7 @@ void BridgeServices::hand_over(CommandHandover command, std::function<void(bool)
   const auto result = std::make_shared<JointResult<bool>>(std::move(then));
   post_to_all(shards_, [result, command = std::move(command),
                         on_reply = std::move(on_reply)](ShardCore& core) {
-    core.front().handed_commands().watch(
-        command.message.topic + "/reply",
-        [on_reply](BytesView payload) { on_reply(Bytes{payload}); });
+    watch_replies(core, command, on_reply);
     broker::hand_over(core, command, [result](bool is_acknowledged) {
       if (is_acknowledged) result->change([](bool& is_taken) { is_taken = true; });
     });

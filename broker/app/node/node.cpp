@@ -17,6 +17,7 @@
 #include "broker/app/node/restored_retained.hpp"
 #include "broker/app/node/snapshot_holds.hpp"
 #include "broker/app/store/node_retention.hpp"
+#include "broker/config/bridge_setup.hpp"
 #include "broker/config/builtin_streams.hpp"
 #include "broker/fleet/alert/alert_set.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"

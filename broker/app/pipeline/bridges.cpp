@@ -10,14 +10,14 @@
 #include <boost/asio/post.hpp>
 
 #include "broker/app/access/listeners.hpp"
-#include "broker/app/pipeline/date_floors.hpp"
+#include "broker/app/store/clock_file.hpp"
 #include "broker/app/store/node_clock.hpp"
 #include "broker/app/store/node_store.hpp"
-#include "broker/mqtt/bridge_path.hpp"
-#include "broker/mqtt/filters.hpp"
+#include "broker/bridge/bridge_clocks.hpp"
+#include "broker/config/bridge_setup.hpp"
 #include "broker/session/context/bridge_lock_id.hpp"
-#include "broker/text/digest.hpp"
 #include "storage/base/log.hpp"
+#include "storage/kv/synced_file.hpp"
 
 namespace naru::broker {
 
@@ -29,111 +29,42 @@ constexpr Seconds prepare_limit{10};
 constexpr Seconds goodbye_limit{2};
 constexpr Millis look_every{2};
 
-std::vector<Greeting> greetings_of(const BridgeConfig& one) {
-  using mqtt::Version;
-  std::vector<Greeting> greetings;
-  const auto add_3 = [&](Version version) {
-    if (one.try_private) greetings.push_back({version, true});
-    greetings.push_back({version, false});
-  };
-  switch (one.protocol) {
-    case BridgeProtocol::any:
-      greetings.push_back({Version::v5, false});
-      if (one.devices.empty()) add_3(Version::v3_1_1);  // A gateway needs MQTT 5.
-      break;
-    case BridgeProtocol::v5: greetings.push_back({Version::v5, false}); break;
-    case BridgeProtocol::v3_1_1: add_3(Version::v3_1_1); break;
-    case BridgeProtocol::v3_1: add_3(Version::v3_1); break;
-  }
-  return greetings;
-}
-
 std::vector<BridgeAddress> addresses_of(const BridgeConfig& one) {
   std::vector<BridgeAddress> addresses;
-  for (const std::string& line : one.addresses) {
-    for (HostPort& each : parse_hosts(line).value_or(std::vector<HostPort>{})) {
-      addresses.push_back({std::move(each.host), each.port});
-    }
-  }
+  for (HostPort& each : bridge_hosts(one)) addresses.push_back({std::move(each.host), each.port});
   return addresses;
 }
 
-BridgeSettings settings_of(const Config& config, const BridgeConfig& one, std::uint64_t node,
-                           const BridgeRemains& remains) {
-  BridgeSettings settings;
-  settings.name = one.name;
-  for (const std::string& text : one.topics) settings.topics.push_back(*TopicRule::parse(text));
-  settings.addresses = addresses_of(one).size();
-  settings.round_robin = one.round_robin;
-  settings.greetings = greetings_of(one);
-  settings.local_client_id = local_id(one);
-  settings.remote_client_id = remote_id(one);
-  if (!one.remote_username.empty()) settings.remote_user = one.remote_username;
-  if (settings.remote_user && !one.remote_password.empty())
-    settings.remote_password = one.remote_password;
-  settings.clean_session = one.cleansession;
-  settings.local_clean_session = one.local_cleansession.value_or(one.cleansession);
-  settings.keep_alive_s = one.keepalive_interval;
-  const RestartTimes times = parse_restart(one.restart_timeout).value_or(RestartTimes{});
-  settings.restart_base = times.base;
-  settings.restart_most = times.most;
-  settings.stable_after = times.stable;
-  settings.once = one.start_type == BridgeStart::once;
-  settings.lazy = is_lazy(config, one);
-  settings.idle_timeout = Seconds{one.idle_timeout};
-  settings.threshold = one.threshold;
-  // A lazy bridge must connect before its queue is full.
-  if (config.max_queued_bytes != 0) settings.threshold = 1;
-  if (config.max_queued_messages != 0 && config.max_queued_messages / 2 < settings.threshold) {
-    settings.threshold = (config.max_queued_messages + 1) / 2;
+// The node's clocks, its boot log, and the file of one bridge's date floors.
+class NodeBridgeClocks final : public BridgeClocks {
+ public:
+  NodeBridgeClocks(BootLog& boots, const NodeClock& clock, std::string floors_path)
+      : boots_(boots), clock_(clock), floors_path_(std::move(floors_path)) {}
+
+  Instant now() const override { return clock_.now(); }
+  StoreMillis store_now() const override { return clock_.store_now(); }
+  WallMillis wall() const override { return clock_.wall(); }
+  std::optional<mqtt::ReceiptAge> age_of(std::uint32_t incarnation, StoreMillis at) const override {
+    const auto age = boots_.age_of(incarnation, at, clock_.store_now());
+    if (!age) return std::nullopt;
+    return mqtt::ReceiptAge{age->least_ms, age->latest_date, age->is_undated};
   }
-  if (one.protocol == BridgeProtocol::v5) settings.session_expiry_s = one.session_expiry;
-  settings.receive_maximum = one.receive_maximum;
-  settings.notifications = one.notifications;
-  settings.notifications_local = one.notifications_local_only;
-  settings.notification_topic =
-      one.notification_topic.empty()
-          ? "$SYS/broker/connection/" + settings.remote_client_id + "/state"
-          : one.notification_topic;
-  settings.outgoing_retain = one.outgoing_retain;
-  settings.attempt_unsubscribe = one.attempt_unsubscribe;
-  settings.kept_filters = remains.kept_filters;
-  settings.former_remote_filters = remains.former_remote_filters;
-  settings.packet_size_max = one.max_packet_size;
-  settings.local_packet_size_max = config.max_packet_size;
-  settings.node = mqtt::node_text(node ^ loop_salt(config));
-  settings.devices = one.devices;
-  settings.relays_commands = config.cluster.name.empty();
-  return settings;
-}
+  void date_boot(WallMillis wall) override { boots_.date_boot(clock_.store_now(), wall); }
+  Bytes read_floors() const override {
+    std::ostringstream rows;
+    if (std::ifstream file = open_clock_file(floors_path_)) rows << file.rdbuf();
+    return rows.str();
+  }
+  void write_floors(const Bytes& rows) override {
+    // A full disk must not stop the bridge.
+    (void)storage::write_synced_file(floors_path_, Bytes{clock_file_header} + rows);
+  }
 
-mqtt::ReceiptAge age_of_receipt(const mqtt::BridgeReceipt& receipt, const BootLog& boots,
-                                const NodeClock& clock) {
-  if (const auto age = boots.age_of(receipt.incarnation, receipt.store_time, clock.store_now()))
-    return {age->least_ms, age->latest_date, age->is_undated};
-  // A message of a cluster, or of a run that is not in the log, has only its wall time.
-  constexpr WallMillis member_offset_max = 1'000;
-  const WallMillis wall = clock.wall();
-  return {wall - std::min(wall, receipt.received_at), 0,
-          receipt.incarnation != 0 || receipt.received_at > wall + member_offset_max};
-}
-
-void connect_clocks(BridgeSettings& settings, const NodeStore& store, const NodeClock& clock,
-                    const std::string& floors_path) {
-  const auto floors = std::make_shared<DateFloors>(floors_path, store.node.incarnation);
-  settings.age_of = [&store, &clock](const mqtt::BridgeReceipt& receipt) {
-    return age_of_receipt(receipt, store.boots, clock);
-  };
-  settings.on_remote_time = [&store, &clock, floors](Instant asked_at, WallMillis time) {
-    const auto waited = static_cast<WallMillis>((clock.now() - asked_at) / Millis{1});
-    store.boots.date_boot(clock.store_now(), time + waited);
-    floors->on_connected(clock.store_now() - waited, time);
-  };
-  settings.date_floor = [&clock, floors,
-                         age_of = settings.age_of](const mqtt::BridgeReceipt& receipt) {
-    return floors->on_sent(receipt, age_of(receipt), clock.store_now());
-  };
-}
+ private:
+  BootLog& boots_;
+  const NodeClock& clock_;
+  const std::string floors_path_;
+};
 
 std::vector<Bytes> local_filters(const BridgeSettings& settings) {
   std::vector<Bytes> filters;
@@ -165,37 +96,6 @@ std::vector<std::string> make_bridge_tls(const BridgeConfig& one,
   std::vector<std::string> texts;
   for (const TlsFault& each : faults) texts.push_back(place_text(one.places, each.key) + each.text);
   return texts;
-}
-
-std::vector<Bytes> bridged_states(const Config& config) {
-  std::vector<Bytes> filters;
-  for (const BridgeConfig& one : config.bridges) {
-    std::vector<Bytes> incoming;
-    bool sends_updates = false;
-    for (const std::string& line : one.topics) {
-      const TopicRule rule = *TopicRule::parse(line);
-      const Bytes filter = rule.filter(Side::local);
-      if (!filter.starts_with("$state/")) continue;
-      if (rule.leads_from(Side::remote)) incoming.push_back(filter);
-      sends_updates |=
-          rule.leads_from(Side::local) && mqtt::filters_overlap(filter, "$state/+/update");
-    }
-    if (sends_updates) filters.insert(filters.end(), incoming.begin(), incoming.end());
-  }
-  return filters;
-}
-
-std::uint64_t loop_salt(const Config& config) {
-  Bytes logins;
-  for (const BridgeConfig& one : config.bridges) {
-    std::ostringstream certificate;
-    certificate << std::ifstream{one.certfile}.rdbuf();
-    logins +=
-        remote_id(one) + '\n' + one.remote_username + '\n' + one.psk_identity + certificate.str();
-  }
-  if (logins.empty()) return 0;
-  const Bytes digest = hmac_sha256("loop", logins);
-  return ByteReader{digest}.u64();
 }
 
 std::vector<std::string> faults_of_bridge_files(const Config& config, WallMillis now,
@@ -232,9 +132,12 @@ Result<void> Bridges::start(const Config& config, const NodeStore& store, const 
     const std::vector<std::string> faults = make_bridge_tls(one, route.tls);
     if (!faults.empty()) return Error{Errc::invalid, faults.front()};
     const Rng rng{std::uint64_t{device()} << 32 | device()};
-    BridgeSettings settings = settings_of(config, one, store.node.node, store.bridge_remains[i]);
-    connect_clocks(settings, store, clock,
-                   config.persistence_location + "/bridge-dates-" + std::to_string(i));
+    BridgeSettings settings = bridge_settings(config, one, store.node.node);
+    settings.kept_filters = store.bridge_remains[i].kept_filters;
+    settings.former_remote_filters = store.bridge_remains[i].former_remote_filters;
+    const std::string floors = config.persistence_location + "/bridge-dates-" + std::to_string(i);
+    connect_clocks(settings, std::make_shared<NodeBridgeClocks>(store.boots, clock, floors),
+                   store.node.incarnation);
     // Another node may make the session, and has then sent the retained messages of its filters.
     if (is_in_cluster && settings.kept_filters.empty())
       settings.kept_filters = local_filters(settings);

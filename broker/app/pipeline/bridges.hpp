@@ -29,11 +29,6 @@ std::vector<std::string> faults_of_bridge_files(const Config& config, WallMillis
 std::vector<std::string> make_bridge_tls(const BridgeConfig& one,
                                          std::shared_ptr<const TlsContext>& made);
 
-// Returns the local filters under $state/ of the bridges that also send updates of the state.
-std::vector<Bytes> bridged_states(const Config& config);
-// Pis with copies of one SD card share their node id, but not how their bridges log in.
-std::uint64_t loop_salt(const Config& config);
-
 class Bridges {
  public:
   explicit Bridges(BridgeHost& host) : host_(host) {}

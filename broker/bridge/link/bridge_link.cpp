@@ -41,6 +41,7 @@ BridgeLink::BridgeLink(boost::asio::io_context& context, BridgeHost& host, Bridg
       route_(std::move(route)),
       local_user_(std::move(local_user)),
       core_(std::move(settings), rng),
+      requests_(core_, host, std::bind_front(&BridgeLink::resume, this)),
       resolver_(context),
       socket_(context),
       probe_(context),
@@ -126,8 +127,7 @@ void BridgeLink::turn() {
     const auto& stream = seat(side).stream;
     if (stream) stream->want_input(core_.wants_input(side));
   }
-  pass_requests();
-  if (core_.wants_look() && !looking_) look();
+  requests_.pass();
   if (core_.wants_probe() && !probing_) probe();
   tell_events();
   keep_facts();
@@ -174,53 +174,11 @@ void BridgeLink::connect_here() {
   local_.stream->start(local_, nullptr, {});
 }
 
-template <class Step>
-auto BridgeLink::on_own_thread(Step step) {
-  return [this, step](auto result) {
-    boost::asio::post(context_, [this, step, result = std::move(result)]() mutable {
-      step(std::move(result));
-      turn();
-    });
-  };
-}
-
-// The answer is for the connection that was there when it was asked for.
-void BridgeLink::look() {
-  looking_ = true;
-  const auto told = [this, attempt = local_.attempt](QueuePlace place) {
-    looking_ = false;
-    if (attempt == core_.wished(Side::local)) core_.on_queue(place, host_.now());
-  };
-  host_.look_at_queue(core_.settings().local_client_id, on_own_thread(told));
-}
-
-void BridgeLink::pass_requests() {
-  for (Undeliverable& each : core_.relay().take_undeliverable()) {
-    const auto on_stored = [this, attempt = local_.attempt, id = each.packet_id,
-                            qos = each.message.qos](bool is_stored) {
-      if (attempt == 0 || attempt != core_.wished(Side::local)) return;
-      if (is_stored) return core_.relay().on_dead_letter(id, qos);
-      core_.on_lost(Side::local, "this broker cannot store a dead letter", host_.now());
-    };
-    host_.store_dead_letter(core_.settings().local_client_id, std::move(each),
-                            on_own_thread(on_stored));
-  }
-  CommandRelay* const commands = &core_.relay().commands();
-  for (CommandHandover& each : commands->take_handovers()) {
-    const auto on_handed = [this, commands, device = each.device, id = each.id](bool is_taken) {
-      commands->on_handed(device, id, is_taken, host_.now());
-    };
-    const auto on_reply = [this, commands, device = each.device, id = each.id](Bytes payload) {
-      commands->on_reply(device, id, std::move(payload), host_.now());
-    };
-    host_.hand_over(std::move(each), on_own_thread(on_handed), on_own_thread(on_reply));
-  }
-  if (std::optional<ClientQuery> query = commands->take_query(host_.now())) {
-    const auto on_survey = [this, commands](ClientSurvey survey) {
-      commands->on_survey(std::move(survey), host_.now());
-    };
-    host_.survey_clients(std::move(*query), on_own_thread(on_survey));
-  }
+void BridgeLink::resume(std::function<void()> step) {
+  boost::asio::post(context_, [this, step = std::move(step)] {
+    step();
+    turn();
+  });
 }
 
 // ---- to the remote broker ----------------------------------------------------------------------
@@ -350,13 +308,8 @@ void BridgeLink::tell_events() {
         break;
       case BridgeEvent::Kind::idle: log(Severity::info, "bridge_idle", {{"bridge", name}}); break;
     }
-    if (event.kind == BridgeEvent::Kind::refused || event.kind == BridgeEvent::Kind::dropped)
-      continue;
     const std::lock_guard lock{facts_mutex_};
-    facts_.fault = event.fault;
-    if (event.kind == BridgeEvent::Kind::up) facts_.state = "connected";
-    if (event.kind == BridgeEvent::Kind::idle) facts_.state = "idle";
-    if (event.kind == BridgeEvent::Kind::down) facts_.state = event.text;
+    facts_.apply(event);
   }
 }
 

@@ -15,8 +15,9 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <map>
 
-#include "broker/bridge/bridge_core.hpp"
+#include "broker/bridge/bridge_facts.hpp"
 #include "broker/bridge/link/bridge_stream.hpp"
+#include "broker/bridge/local_requests.hpp"
 
 namespace naru::broker {
 
@@ -35,33 +36,11 @@ struct BridgeRoute {
   int tcp_user_timeout_ms = 0;         // 0: the system's.
 };
 
-// What others are told of it.
-struct BridgeFacts {
-  std::string name;
-  std::string address;  // In use, or tried last.
-  std::string local_client_id;
-  bool connected = false;
-  bool is_elsewhere = false;              // Another node of the cluster runs it.
-  std::string state;                      // "connected", or why it is not.
-  BridgeFault fault = BridgeFault::none;  // Changes with `state`.
-  RelayCounters counters;
-};
-
-class BridgeHost {
+class BridgeHost : public LocalBroker {
  public:
-  virtual ~BridgeHost() = default;
-  virtual Instant now() const = 0;
   // A connection to this broker, our end of it; -1: there is none to be had. The other end may do
   // everything under that client id.
   virtual int connect_here(const Bytes& client_id, const Bytes& user) = 0;
-  // Looks at the queue of that client's session; `then` is called on a thread of the host's.
-  virtual void look_at_queue(const Bytes& client_id, std::function<void(QueuePlace)> then) = 0;
-  // These call back in the same way.
-  virtual void store_dead_letter(const Bytes& client_id, Undeliverable letter,
-                                 std::function<void(bool is_stored)> then) = 0;
-  virtual void survey_clients(ClientQuery query, std::function<void(ClientSurvey)> then) = 0;
-  virtual void hand_over(CommandHandover command, std::function<void(bool is_acknowledged)> then,
-                         std::function<void(Bytes payload)> on_reply) = 0;
 };
 
 class BridgeLink {
@@ -105,11 +84,8 @@ class BridgeLink {
   void try_next(std::uint64_t attempt, std::vector<Tcp::endpoint> left, const std::string& why);
   void dialed(std::uint64_t attempt);
   void fail_dial(std::uint64_t attempt, std::string_view why);
-  // Returns a callback for the host, which runs `step` and a turn on this thread.
-  template <class Step>
-  auto on_own_thread(Step step);
-  void pass_requests();
-  void look();
+  // Any thread. Runs `step` and then a turn on this thread.
+  void resume(std::function<void()> step);
   void probe();
   void probe_next(Tcp::resolver::results_type found,
                   Tcp::resolver::results_type::const_iterator next);
@@ -124,11 +100,12 @@ class BridgeLink {
   BridgeRoute route_;  // Only its `tls` changes, under facts_mutex_.
   const Bytes local_user_;
   BridgeCore core_;
+  LocalRequests requests_;
   Seat local_{*this, Side::local}, remote_{*this, Side::remote};
   Tcp::resolver resolver_;
   Tcp::socket socket_;  // While it connects.
   Tcp::socket probe_;
-  bool probing_ = false, looking_ = false, turning_ = false;
+  bool probing_ = false, turning_ = false;
   boost::asio::steady_timer timer_;
   boost::asio::steady_timer dial_timer_{context_};
   std::map<std::size_t, std::size_t> dials_;  // Their number, by address.

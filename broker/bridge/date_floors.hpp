@@ -1,12 +1,11 @@
-// broker/app/pipeline/date_floors.hpp
+// broker/bridge/date_floors.hpp
 //
 // A remote Naru dates messages late by the delay of their connection. DateFloors remembers that of
 // a bridge's last connections, so that a faster one dates no message before its predecessors.
 //
-// Writes a file at each connection. Used on the bridges' thread.
+// No IO: its owner stores its rows. Used on the bridges' thread.
 #pragma once
 
-#include <string>
 #include <vector>
 
 #include "broker/mqtt/bridge_receipt.hpp"
@@ -16,10 +15,12 @@ namespace naru::broker {
 
 class DateFloors {
  public:
-  DateFloors(std::string path, std::uint32_t incarnation);
+  // `rows` is the last result of on_connected() in an earlier run, or empty.
+  DateFloors(const Bytes& rows, std::uint32_t incarnation);
 
   // Takes when the CONNECT was sent, and when the remote broker has answered it by its own clock.
-  void on_connected(StoreMillis sent_at, WallMillis answered_at);
+  // Returns the rows to store.
+  Bytes on_connected(StoreMillis sent_at, WallMillis answered_at);
   // Notes a message that is sent. Returns its earliest date, or 0 if it needs none.
   WallMillis on_sent(const mqtt::BridgeReceipt& receipt, const mqtt::ReceiptAge& age,
                      StoreMillis now);
@@ -33,7 +34,6 @@ class DateFloors {
     std::int64_t latest_date(std::int64_t queued_at) const;
   };
 
-  std::string path_;
   std::uint32_t incarnation_;
   std::vector<Link> links_;  // The last one is the present connection.
 };

@@ -1,20 +1,17 @@
-// broker/app/pipeline/date_floors.cpp
-#include "broker/app/pipeline/date_floors.hpp"
+// broker/bridge/date_floors.cpp
+#include "broker/bridge/date_floors.hpp"
 
 #include <algorithm>
 #include <sstream>
 
-#include "broker/app/store/clock_file.hpp"
 #include "broker/mqtt/age_claim.hpp"
 #include "broker/text/plausible_millis.hpp"
-#include "storage/kv/synced_file.hpp"
 
 namespace naru::broker {
 
-DateFloors::DateFloors(std::string path, std::uint32_t incarnation)
-    : path_(std::move(path)), incarnation_(incarnation) {
-  std::ifstream file = open_clock_file(path_);
-  for (Link link; file >> link.incarnation >> link.sent_at >> link.answered_at >> link.newest;) {
+DateFloors::DateFloors(const Bytes& rows, std::uint32_t incarnation) : incarnation_(incarnation) {
+  std::istringstream text{rows};
+  for (Link link; text >> link.incarnation >> link.sent_at >> link.answered_at >> link.newest;) {
     const std::int64_t newest = link.newest == Link{}.newest ? 0 : link.newest;
     if (link.incarnation < incarnation &&
         are_plausible_millis({link.sent_at, link.answered_at, newest}))
@@ -22,7 +19,7 @@ DateFloors::DateFloors(std::string path, std::uint32_t incarnation)
   }
 }
 
-void DateFloors::on_connected(StoreMillis sent_at, WallMillis answered_at) {
+Bytes DateFloors::on_connected(StoreMillis sent_at, WallMillis answered_at) {
   constexpr std::size_t links_max = 16;
   constexpr std::int64_t no_message = INT64_MIN;
   std::erase_if(links_, [](const Link& each) { return each.newest == no_message; });
@@ -30,13 +27,12 @@ void DateFloors::on_connected(StoreMillis sent_at, WallMillis answered_at) {
   links_.push_back(
       {incarnation_, static_cast<std::int64_t>(sent_at), static_cast<std::int64_t>(answered_at)});
   std::ostringstream text;
-  text << clock_file_header;
   for (const Link& each : links_) {
     text << each.incarnation << ' ' << each.sent_at << ' ' << each.answered_at << ' ' << each.newest
          << '\n';
   }
-  (void)storage::write_synced_file(path_, text.str());  // A full disk must not stop the bridge.
   links_.back().newest = no_message;
+  return text.str();
 }
 
 // A message that is newer than its connection can be live, and is then dated at its arrival.
