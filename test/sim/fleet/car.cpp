@@ -111,7 +111,8 @@ void Car::step() {
     set_in_garage(false);  // It has driven one interval, and the broker knows nothing of that.
   }
   if (now >= report_at_) measure();
-  while (!is_in_garage_ && handed_over_ < reports_.size()) send(handed_over_++);
+  const bool can_send = !is_in_garage_ || client->options.broker != nullptr;
+  while (can_send && handed_over_ < reports_.size()) send(handed_over_++);
 }
 
 WallMillis Car::next_event() const {

@@ -47,6 +47,7 @@ class Car {
   const std::vector<Report>& reports() const { return reports_; }
   const std::vector<Drive>& drives() const { return drives_; }  // The last may not have ended.
   bool is_driving() const { return is_driving_; }
+  bool is_in_garage() const { return is_in_garage_; }
 
   // Parks the car for good, outside a garage. It reports no more.
   void retire();
@@ -55,7 +56,8 @@ class Car {
 
   const Bytes id;
   // A part may replace it before the first step, for example by a gateway's client. A garage then
-  // does not cut that client's network, but the car holds its reports back.
+  // does not cut that client's network, but the car holds its reports back. A client with its own
+  // broker is connected to a Pi in the car, which gets the reports in a garage too.
   MqttClient* client;
 
  private:

@@ -54,6 +54,19 @@ struct DataEvents {
 
   std::vector<Erasure> erasures;
   std::vector<Restore> restores;
+  // By car behind a bridge and by serial: the bridge's attempts, and the answer of the fleet's
+  // broker. A report that the Pi has acknowledged and then dropped keeps Answer::none.
+  std::map<Bytes, std::vector<Report>> bridged;
+
+  // Returns a report as the fleet's broker has received and answered it. Checkers of that broker
+  // must use this, because a bridged car's own Report has the earlier answer of its Pi.
+  Report at_broker(const Car& car, std::size_t serial) const {
+    const auto found = bridged.find(car.id);
+    const Report& own = car.reports()[serial];
+    if (found == bridged.end()) return own;
+    if (serial < found->second.size()) return found->second[serial];
+    return {.measured_at = own.measured_at, .speed = own.speed};
+  }
 };
 
 // The answer to a request. Its status is 0 if the node stopped, or could not be reached.
