@@ -49,7 +49,8 @@ void SinkCore::judge(Instant now) {
 void SinkCore::moved(Instant now) {
   moved_at_ = now;
   if (state_ == State::paused || screen_.is_stalled()) return;
-  const auto stuck = suspects_.stuck_reason(feeds_);
+  auto stuck = suspects_.stuck_reason(feeds_);
+  if (!stuck && claim_failure_) stuck = claim_failure_->stall_reason;
   enter(stuck ? State::stalled : State::delivering, now);
   last_error_ = stuck.value_or("");
   back_off_.reset();
@@ -124,6 +125,15 @@ void SinkCore::on_claims_lost() {
   has_news_ = true;
 }
 
+// Two new leaders can fence each other, so a first failure means nothing.
+void SinkCore::on_claim_failed(BytesView why, Instant now) {
+  if (!claim_failure_) claim_failure_ = ClaimFailure{now};
+  if (state_ == State::paused || now - claim_failure_->since < stalled_after) return;
+  last_error_ = "cannot fence the producer of a lane's previous leader: " + Bytes{why};
+  claim_failure_->stall_reason = last_error_;
+  enter(State::stalled, now);
+}
+
 void SinkCore::on_away(Instant now) {
   if (load_.under_way != 0 || !std::exchange(ready_, false)) return;
   moved_at_ = now;
@@ -174,6 +184,8 @@ void SinkCore::on_looked(const std::vector<SinkLane>& lanes, Instant now) {
       held_[{feed.first, feed.second.rewind()}] = feed.second.done();
     return true;
   });
+  const auto awaits_claim = [](const SinkLane& lane) { return lane.is_unclaimed && lane.end > 1; };
+  if (claim_failure_ && std::ranges::none_of(lanes, awaits_claim)) claim_failure_.reset();
   lanes_.expired.reset();
   lanes_.led = lanes.size();
   for (const SinkLane& each : lanes) {

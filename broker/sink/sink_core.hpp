@@ -68,6 +68,8 @@ class SinkCore {
   void on_failed(BytesView why, Instant now);
   // No lane is read until a Look shows that it is claimed.
   void on_claims_lost();
+  // An attempt to fence a lane's former writer has failed. The sink stalls if that goes on.
+  void on_claim_failed(BytesView why, Instant now);
   // Nobody answers, and nothing is under way: on_ready() follows.
   void on_away(Instant now);
   // The next record of a Read. False: not now, the Read is over.
@@ -140,6 +142,12 @@ class SinkCore {
     std::size_t led = 0;
   } lanes_;
   std::map<std::pair<LaneId, RewindId>, std::uint64_t> held_;  // Of lanes that are not known yet.
+  // Set by the first failed claim; cleared when every lane with records is claimed.
+  struct ClaimFailure {
+    Instant since;
+    std::optional<Bytes> stall_reason{};  // Set once the failure has stalled the sink.
+  };
+  std::optional<ClaimFailure> claim_failure_;
   RejectionScreen screen_;
   std::deque<Bury> burials_;
   SinkLoad load_;  // Of all feeds.

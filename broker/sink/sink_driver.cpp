@@ -34,7 +34,11 @@ void SinkDriver::make_fence(std::uint64_t node, Rng rng) {
     host_.commit_claims(plan_.identity, std::move(claims),
                         [this, then = std::move(then)](bool) { loop_.post(then); });
   };
-  fence_.emplace(loop_, node, commit, rng);
+  const auto warn = [this](BytesView why) {
+    loop_.on_fence_failed(why);
+    core_.on_claim_failed(why, host_.now());
+  };
+  fence_.emplace(loop_, node, commit, warn, rng);
 }
 
 void SinkDriver::begin() {

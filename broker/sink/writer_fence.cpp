@@ -45,7 +45,7 @@ void WriterFence::on_told() {
     claim(*former_marks_);
     former_marks_.reset();
   } else if (!failure_.empty()) {
-    loop_.on_fence_failed(failure_);
+    warn_(failure_);
     finish_after(Millis{static_cast<std::int64_t>(rng_.below(fence_retry_ms_max))});
   } else {
     return;

@@ -23,9 +23,14 @@ class WriterFence final : private SinkTargetOwner {
  public:
   // Calls `then` on the sink's thread, whether or not the claims were committed.
   using Commit = std::function<void(std::vector<SinkClaim> claims, std::function<void()> then)>;
+  using Warn = std::function<void(BytesView why)>;  // An attempt has failed, and will be repeated.
 
-  WriterFence(SinkLoop& loop, std::uint64_t node, Commit commit, Rng rng)
-      : loop_(loop), commit_(std::move(commit)), rng_(rng), writer_{node, 0} {}
+  WriterFence(SinkLoop& loop, std::uint64_t node, Commit commit, Warn warn, Rng rng)
+      : loop_(loop),
+        commit_(std::move(commit)),
+        warn_(std::move(warn)),
+        rng_(rng),
+        writer_{node, 0} {}
 
   // This node's target has been replaced, and has not initialized its transactions yet.
   void on_target_opened() { is_initialized_ = false; }
@@ -51,6 +56,7 @@ class WriterFence final : private SinkTargetOwner {
 
   SinkLoop& loop_;
   const Commit commit_;
+  const Warn warn_;
   Rng rng_;
   SinkWriter writer_;
   bool is_initialized_ = false;

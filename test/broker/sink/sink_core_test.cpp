@@ -349,4 +349,29 @@ TEST_CASE("An atomic sink repeats nothing when a lane returns without its last o
   CHECK(stage.committed[3] == 21);
 }
 
+TEST_CASE("a sink is stalled while it cannot claim a lane", "[sink]") {
+  SinkStage stage;
+  stage.append(1, 3);
+  stage.lanes.at(1).is_unclaimed = true;
+  stage.run(Seconds{1});
+  stage.core->on_claim_failed("denied", stage.now);
+  stage.run(Seconds{4});
+  stage.core->on_claim_failed("denied", stage.now);
+  CHECK(stage.core->state() == State::delivering);
+
+  stage.run(Seconds{1});
+  stage.core->on_claim_failed("denied", stage.now);
+  stage.append(2, 1);  // Another lane's delivery does not end the stall.
+  stage.run(Seconds{1});
+  CHECK(stage.received.size() == 1);
+  CHECK(stage.core->state() == State::stalled);
+  CHECK(stage.core->last_error().ends_with("denied"));
+
+  stage.lanes.at(1).is_unclaimed = false;
+  stage.core->on_news();
+  stage.run(Seconds{1});
+  CHECK(stage.received.size() == 4);
+  CHECK(stage.core->state() == State::delivering);
+}
+
 }  // namespace naru::broker::sink_core_test
