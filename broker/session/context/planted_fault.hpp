@@ -31,9 +31,10 @@ enum class PlantedFault : std::uint8_t {
   skip_sink_backlog,       // A sink that starts continues at the end of each lane.
   ignore_target_position,  // An exactly-once sink resends what its target says that it has.
   skip_writer_fence,       // A new leader's sink does not ask what the former writer has sent.
+
   // Of retention and erasure.
   halve_retention,     // Records are deleted at half of their retention.
-  delete_unread_span,  // The size limit deletes a span that it would have to read first.
+  estimate_sizes,      // The size limit counts an estimate for each record.
   spare_late_uploads,  // An erasure of a range omits the records that were received after it.
   keep_erased_state,   // An erasure of a range leaves its values in the device's state.
 

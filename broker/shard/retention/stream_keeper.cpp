@@ -34,7 +34,10 @@ struct SizeSurvey {
       NARU_INVARIANT(!led[lane.lane()]);  // It would count twice.
       led.set(lane.lane());
       const auto found = lane.streams().find(stream);
-      if (found != lane.streams().end()) spans[lane.lane()] = found->second.spans().all();
+      if (found == lane.streams().end()) return;
+      std::vector<RecordSpan>& own = spans[lane.lane()] = found->second.spans().all();
+      if (core.settings().planted != PlantedFault::estimate_sizes) return;
+      for (RecordSpan& span : own) span.bytes = (span.end - span.begin) * 512;
     });
     ++answers;
   }
@@ -191,15 +194,12 @@ void StreamKeeper::trim_by_size(const Bytes& stream, std::uint64_t limit) {
     if (!is_last) return;
     const std::uint64_t share = share_of_limit(limit, survey->led.count(), core.settings());
     if (!may_exceed(survey->spans, share)) return;
-    const bool deletes_unread = core.settings().planted == PlantedFault::delete_unread_span;
-    const auto trim = [survey, host, wanted, stream, limit, share,
-                       deletes_unread](std::uint64_t elsewhere) {
+    const auto trim = [survey, host, wanted, stream, limit, share](std::uint64_t elsewhere) {
       const std::uint64_t own = std::max(share, part_of_limit(limit, survey->spans, elsewhere));
-      SizePlan plan = plan_size_limit(survey->spans, own);
+      const SizePlan plan = plan_size_limit(survey->spans, own);
       NARU_INVARIANT(is_proven(plan, survey->spans, own));
       for (const auto& [lane, span] : plan.to_read) {
         if (wanted) wanted->add({stream, lane, span});
-        if (deletes_unread) plan.first_to_keep[lane] = span.end;
       }
       trim_lanes(*host, stream, [points = plan.first_to_keep](LaneId lane, const StreamLane&) {
         return points.contains(lane) ? points.at(lane) : 0;

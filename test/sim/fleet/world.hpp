@@ -37,7 +37,7 @@ struct DataEvents {
     // some time from its first attempt to `stored_by`.
     bool may_cover(const Report& report, WallMillis stored_by = no_event) const {
       return report.attempts != 0 && report.first_sent_at <= ended_at && report.measured_at <= to &&
-             stored_by >= from;
+             (report.measured_at >= from || (report.first_sent_at <= to && stored_by >= from));
     }
   };
   // What was acknowledged between the two times is gone.
