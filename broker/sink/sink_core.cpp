@@ -8,6 +8,8 @@ namespace naru::broker {
 namespace {
 
 constexpr Seconds stalled_after{5};  // Nothing moves, though something is under way.
+// A failover needs a new connection for each former writer, and two leaders can fence each other.
+constexpr Seconds claim_stalled_after{15};
 constexpr Seconds given_up_after{300};
 constexpr Millis look_every{10};  // While there is news all the time.
 constexpr Millis commit_every{50};
@@ -30,9 +32,19 @@ void SinkCore::enter(State state, Instant now) {
   lost_before_ = counters_.lost;
 }
 
+void SinkCore::judge_claims(Instant now) {
+  const Instant limit = claim_wait_->since + claim_stalled_after;
+  if (now < limit) return wait_until(limit);
+  last_error_ = "cannot take over a lane from its previous producer";
+  if (!claim_wait_->failure.empty()) last_error_.append(": ").append(claim_wait_->failure);
+  claim_wait_->stall_reason = last_error_;
+  enter(State::stalled, now);
+}
+
 // What only time says.
 void SinkCore::judge(Instant now) {
   if (state_ == State::paused) return;
+  if (ready_ && claim_wait_) judge_claims(now);
   if (ready_ && load_.under_way == 0) {
     if (state_ == State::stalled && lag().records == 0) moved(now);
     return;
@@ -50,7 +62,7 @@ void SinkCore::moved(Instant now) {
   moved_at_ = now;
   if (state_ == State::paused || screen_.is_stalled()) return;
   auto stuck = suspects_.stuck_reason(feeds_);
-  if (!stuck && claim_failure_) stuck = claim_failure_->stall_reason;
+  if (!stuck && claim_wait_) stuck = claim_wait_->stall_reason;
   enter(stuck ? State::stalled : State::delivering, now);
   last_error_ = stuck.value_or("");
   back_off_.reset();
@@ -115,6 +127,7 @@ void SinkCore::on_ready(const std::vector<SinkPlace>& held, Instant now) {
     }
   }
   moved_at_ = now;
+  if (claim_wait_) claim_wait_->since = now;  // No lane can be claimed without a target.
   suspects_.on_target_ready(now);
   // Whether one that has failed is well shows when something arrives.
   if (state_ == State::connecting) moved(now);
@@ -125,13 +138,8 @@ void SinkCore::on_claims_lost() {
   has_news_ = true;
 }
 
-// Two new leaders can fence each other, so a first failure means nothing.
-void SinkCore::on_claim_failed(BytesView why, Instant now) {
-  if (!claim_failure_) claim_failure_ = ClaimFailure{now};
-  if (state_ == State::paused || now - claim_failure_->since < stalled_after) return;
-  last_error_ = "cannot fence the producer of a lane's previous leader: " + Bytes{why};
-  claim_failure_->stall_reason = last_error_;
-  enter(State::stalled, now);
+void SinkCore::on_claim_failed(BytesView why) {
+  if (claim_wait_) claim_wait_->failure = why;
 }
 
 void SinkCore::on_away(Instant now) {
@@ -185,7 +193,11 @@ void SinkCore::on_looked(const std::vector<SinkLane>& lanes, Instant now) {
     return true;
   });
   const auto awaits_claim = [](const SinkLane& lane) { return lane.is_unclaimed && lane.end > 1; };
-  if (claim_failure_ && std::ranges::none_of(lanes, awaits_claim)) claim_failure_.reset();
+  if (std::ranges::none_of(lanes, awaits_claim)) {
+    claim_wait_.reset();
+  } else if (!claim_wait_) {
+    claim_wait_ = ClaimWait{now};
+  }
   lanes_.expired.reset();
   lanes_.led = lanes.size();
   for (const SinkLane& each : lanes) {

@@ -68,8 +68,8 @@ class SinkCore {
   void on_failed(BytesView why, Instant now);
   // No lane is read until a Look shows that it is claimed.
   void on_claims_lost();
-  // An attempt to fence a lane's former writer has failed. The sink stalls if that goes on.
-  void on_claim_failed(BytesView why, Instant now);
+  // An attempt to fence a lane's former writer has failed. A later stall gives this reason.
+  void on_claim_failed(BytesView why);
   // Nobody answers, and nothing is under way: on_ready() follows.
   void on_away(Instant now);
   // The next record of a Read. False: not now, the Read is over.
@@ -106,6 +106,7 @@ class SinkCore {
  private:
   void enter(State state, Instant now);
   void judge(Instant now);
+  void judge_claims(Instant now);
   void drop_target();
   void drop_rewound_feeds(const std::vector<SinkLane>& lanes);
   void fail(BytesView why, Instant now);
@@ -142,12 +143,12 @@ class SinkCore {
     std::size_t led = 0;
   } lanes_;
   std::map<std::pair<LaneId, RewindId>, std::uint64_t> held_;  // Of lanes that are not known yet.
-  // Set by the first failed claim; cleared when every lane with records is claimed.
-  struct ClaimFailure {
+  struct ClaimWait {
     Instant since;
-    std::optional<Bytes> stall_reason{};  // Set once the failure has stalled the sink.
+    Bytes failure{};
+    std::optional<Bytes> stall_reason{};  // Set once the wait has stalled the sink.
   };
-  std::optional<ClaimFailure> claim_failure_;
+  std::optional<ClaimWait> claim_wait_;  // Set while a lane that has had records is unclaimed.
   RejectionScreen screen_;
   std::deque<Bury> burials_;
   SinkLoad load_;  // Of all feeds.

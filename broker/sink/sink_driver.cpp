@@ -36,7 +36,7 @@ void SinkDriver::make_fence(std::uint64_t node, Rng rng) {
   };
   const auto warn = [this](BytesView why) {
     loop_.on_fence_failed(why);
-    core_.on_claim_failed(why, host_.now());
+    core_.on_claim_failed(why);
   };
   fence_.emplace(loop_, node, commit, warn, rng);
 }

@@ -353,14 +353,12 @@ TEST_CASE("a sink is stalled while it cannot claim a lane", "[sink]") {
   SinkStage stage;
   stage.append(1, 3);
   stage.lanes.at(1).is_unclaimed = true;
-  stage.run(Seconds{1});
-  stage.core->on_claim_failed("denied", stage.now);
-  stage.run(Seconds{4});
-  stage.core->on_claim_failed("denied", stage.now);
+  stage.run(Seconds{14});
   CHECK(stage.core->state() == State::delivering);
+  stage.run(Seconds{2});
+  CHECK(stage.core->state() == State::stalled);
 
-  stage.run(Seconds{1});
-  stage.core->on_claim_failed("denied", stage.now);
+  stage.core->on_claim_failed("denied");
   stage.append(2, 1);  // Another lane's delivery does not end the stall.
   stage.run(Seconds{1});
   CHECK(stage.received.size() == 1);
