@@ -97,7 +97,12 @@ void Car::send(std::size_t serial) {
     reports_[serial].answered_at = world_.wall();
     if (!is_accepted) world_.note_harm(*client->server(), id + "'s report is refused");
   };
-  client->publish({"vehicles/" + id + "/telemetry", std::move(payload), {}, on_sent, on_answer});
+  client->publish({"vehicles/" + id + "/telemetry",
+                   std::move(payload),
+                   {},
+                   on_sent,
+                   on_answer,
+                   report.measured_at});
 }
 
 void Car::step() {
@@ -115,8 +120,8 @@ void Car::step() {
   while (can_send && handed_over_ < reports_.size()) send(handed_over_++);
 }
 
-WallMillis Car::next_event() const {
-  return std::min(report_at_, is_driving_ ? drives_.back().end : drive_at_);
-}
+WallMillis Car::next_change() const { return is_driving_ ? drives_.back().end : drive_at_; }
+
+WallMillis Car::next_event() const { return std::min(report_at_, next_change()); }
 
 }  // namespace naru::test

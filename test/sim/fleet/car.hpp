@@ -48,6 +48,7 @@ class Car {
   const std::vector<Drive>& drives() const { return drives_; }  // The last may not have ended.
   bool is_driving() const { return is_driving_; }
   bool is_in_garage() const { return is_in_garage_; }
+  WallMillis next_change() const;  // When it starts or stops.
 
   // Parks the car for good, outside a garage. It reports no more.
   void retire();

@@ -1,6 +1,7 @@
 // test/sim/fleet/mqtt_client.cpp
 #include "test/sim/fleet/mqtt_client.hpp"
 
+#include "broker/mqtt/age_claim.hpp"
 #include "broker/mqtt/encoder.hpp"
 #include "test/sim/fleet/world.hpp"
 
@@ -115,7 +116,10 @@ void MqttClient::send_waiting() {
     if (!is_repeat) next.packet_id = new_packet_id();
     const Outgoing& message = next.message;
     const mqtt::PublishHead head{is_repeat, mqtt::Qos::at_least_once, false, next.packet_id};
-    mqtt::encode_publish(packets, options.version, head, message.topic, message.properties,
+    Bytes properties = message.properties;
+    const WallMillis age = message.made_at != 0 ? world_.wall() - message.made_at : 0;
+    if (options.claims_age && age >= mqtt::live_age_ms) mqtt::add_age(properties, age);
+    mqtt::encode_publish(packets, options.version, head, message.topic, properties,
                          message.payload);
     if (message.on_sent) message.on_sent();
   }

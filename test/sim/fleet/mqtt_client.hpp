@@ -25,6 +25,7 @@ class MqttClient {
     WireQuality wire{};
     Server* broker = nullptr;  // Null: any server of the fleet's broker.
     Bytes user{};              // Empty: anonymous.
+    bool claims_age = false;   // It adds `naru-age` to a message that has waited for a second.
   };
   struct Outgoing {
     Bytes topic, payload;
@@ -32,6 +33,7 @@ class MqttClient {
     std::function<void()> on_sent{};  // Called for each attempt.
     // A refusal is an MQTT 5 reason code. The message is not sent again after one.
     std::function<void(bool is_accepted)> on_answer{};
+    WallMillis made_at = 0;  // For Options::claims_age. 0: it has no age.
   };
 
   MqttClient(World& world, Options its_options, Rng rng)

@@ -113,6 +113,7 @@ class World {
   MqttClient& add_client(MqttClient::Options options);
   const std::vector<std::unique_ptr<MqttClient>>& clients() const { return clients_; }
   const std::vector<std::unique_ptr<Part>>& parts() const { return parts_; }
+  WireQuality wire_quality() const { return wire_quality_; }  // Of the cars' network.
   LinkId new_link() { return ++last_link_; }
 
   // Sends a request to a server's API, by default to any of the fleet's broker. `done` is called
