@@ -14,6 +14,8 @@
 namespace naru::test {
 
 using LinkId = std::uint64_t;
+// Set in the id of a connection from the node's own bridge.
+inline constexpr LinkId own_bridge_link = LinkId{1} << 63;
 
 struct SimMail {
   std::vector<storage::CommitOutcome> outcomes;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "broker/session/context/bridge_lock_id.hpp"
 #include "broker/session/context/connection_id.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/session/leader/spool.hpp"
@@ -175,7 +176,10 @@ void SimNode::adopt(std::uint16_t shard, LinkId link, Bytes unread) {
   socket.link = link;
   socket.arrived = std::move(unread);
   links_[link] = {shard, id};
-  shards_[shard]->front().opened(id, Peer{"sim"});
+  Peer peer{"sim"};
+  peer.own_bridge = (link & own_bridge_link) != 0;
+  if (peer.own_bridge) peer.address = own_bridge_address;
+  shards_[shard]->front().opened(id, std::move(peer));
 }
 
 void SimNode::open(LinkId link, Instant) {

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/bridge/bridge_settings.hpp"
 #include "broker/session/context/planted_fault.hpp"
 #include "test/sim/command_load.hpp"
 #include "test/sim/group_load.hpp"
@@ -36,6 +37,7 @@ struct SimOptions {
   std::uint64_t days = 0;
   std::set<std::string> with{}, without{};
   broker::PlantedFault planted = broker::PlantedFault::none;
+  broker::PlantedBridgeFault planted_in_bridge = broker::PlantedBridgeFault::none;
 };
 
 struct SimResult {

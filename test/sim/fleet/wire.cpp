@@ -5,12 +5,12 @@
 
 namespace naru::test {
 
-Wire::Wire(Server& server, WireQuality quality, Rng rng)
+Wire::Wire(Server& server, WireQuality quality, Rng rng, LinkId flags)
     : server_(server),
       quality_(quality),
       rng_(rng),
       run_(server.run()),
-      link_(server.world.new_link()) {
+      link_(server.world.new_link() | flags) {
   node()->open(link_, server_.world.now());
 }
 

@@ -15,8 +15,8 @@ struct WireQuality {
 
 class Wire {
  public:
-  // REQUIRES: the server's node is up.
-  Wire(Server& server, WireQuality quality, Rng rng);
+  // REQUIRES: the server's node is up. `flags` is 0 or own_bridge_link.
+  Wire(Server& server, WireQuality quality, Rng rng, LinkId flags = 0);
   Wire(const Wire&) = delete;
   Wire& operator=(const Wire&) = delete;
   // The node sees the end at once, unless the wire was cut.
