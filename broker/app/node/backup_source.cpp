@@ -10,8 +10,8 @@
 
 #include "broker/api/call/all_nodes.hpp"
 #include "broker/api/call/ask.hpp"
+#include "broker/app/store/backup.hpp"
 #include "broker/app/store/backup_files.hpp"
-#include "broker/app/store/restored_store.hpp"
 #include "broker/session/leader/lane_outboxes.hpp"
 #include "broker/session/leader/spool.hpp"
 

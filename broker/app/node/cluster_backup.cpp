@@ -27,8 +27,8 @@ Error lanes_unavailable(std::ptrdiff_t count) {
 
 BackupPart parse_backup_part(MemberNumber member, const Bytes& answer) {
   const Json body = Json::parse(answer);
-  return {member, body.at("store_time").get<StoreMillis>(), body.at("taken_at").get<WallMillis>(),
-          body.at("lanes").get<std::vector<std::uint16_t>>(),
+  return {{member, body.at("store_time").get<StoreMillis>(), body.at("taken_at").get<WallMillis>(),
+           body.at("lanes").get<std::vector<std::uint16_t>>()},
           body.at("files").get<backup_files::StoredFiles>()};
 }
 

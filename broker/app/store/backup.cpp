@@ -8,9 +8,8 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/app/store/backup_files.hpp"
+#include "broker/start/restored_store.hpp"
 #include "storage/tables/meta.hpp"
-
-#include "broker/app/store/restored_store.hpp"
 
 namespace naru::broker {
 
@@ -112,6 +111,18 @@ Result<BackupFacts> take_backup(storage::RocksKv& store, const std::string& data
   return taken.error();
 }
 
+Result<std::unique_ptr<storage::RocksKv>> open_restored_store(const std::string& directory) {
+  storage::RocksOptions options;
+  options.directory = directory;
+  return storage::RocksKv::open(options);
+}
+
+Result<void> copy_retained_messages(const storage::KvStore& from, const std::string& directory) {
+  const auto store = open_restored_store(directory);
+  if (!store) return store.error();
+  return RestoredStore{**store}.take_all_retained({from, {}, {}});
+}
+
 Result<BackupFacts> restore_backup(const std::string& backup, const std::string& data,
                                    bool holds_commands) {
   const fs::path from{backup};
@@ -138,8 +149,10 @@ Result<BackupFacts> restore_backup(const std::string& backup, const std::string&
     if (step) step = copy_files(from / store_folder, store, *files);
     if (step) step = copy_cluster(from, to);
     if (!step || !holds_commands) return step;
+    const auto rows = open_restored_store(store);
+    if (!rows) return rows.error();
     const auto held =
-        hold_commands_of_node(store, fs::exists(from / cluster_name, error), facts.taken_at);
+        hold_commands_of_node(**rows, fs::exists(from / cluster_name, error), facts.taken_at);
     if (!held) return held.error();
     facts.held_commands = *held;
     return {};

@@ -44,4 +44,9 @@ Result<BackupFacts> take_backup(storage::RocksKv& store, const std::string& data
 Result<BackupFacts> restore_backup(const std::string& backup, const std::string& data,
                                    bool holds_commands);
 
+// Opens or creates a store on which no node runs, for a RestoredStore.
+Result<std::unique_ptr<storage::RocksKv>> open_restored_store(const std::string& directory);
+// Makes a new store that has only the retained messages and their clears.
+Result<void> copy_retained_messages(const storage::KvStore& from, const std::string& directory);
+
 }  // namespace naru::broker

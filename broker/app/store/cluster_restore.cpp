@@ -6,12 +6,10 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/app/store/restored_store.hpp"
 #include "broker/app/store/rollback.hpp"
 #include "broker/auth/text_file.hpp"
 #include "storage/kv/rocks_look.hpp"
 #include "storage/tables/meta.hpp"
-#include "storage/tables/schema.hpp"
 
 namespace naru::broker {
 
@@ -19,54 +17,16 @@ namespace {
 
 using ManifestJson = nlohmann::ordered_json;
 
-// A node's own rows that also hold for the new node. The first part provides them, but
-// the history of the clock must fit the store time.
-constexpr std::array restored_meta_keys{storage::rule_switches_key, storage::paused_sinks_key,
-                                        storage::bridges_key, storage::bridge_filters_key,
-                                        storage::clock_key};
-
-// Each node has its own store time, and they are all converted to the one that is furthest on.
-const BackupPart& leading_part(const ClusterManifest& manifest) {
-  return *std::ranges::max_element(manifest.parts, {}, [](const BackupPart& each) {
-    return std::pair{!each.lanes.empty(), each.store_time};
-  });
-}
-
-storage::TimeRow common_time(const ClusterManifest& manifest) {
-  return {leading_part(manifest).store_time, leading_part(manifest).taken_at};
-}
-
 // The checkpoint is copied first: that verifies it, and opening a store writes a lock file.
 Result<void> merge_part(const std::filesystem::path& backup, const std::filesystem::path& scratch,
-                        const ClusterManifest& manifest, const BackupPart& part,
-                        RestoredStore& store) {
+                        const BackupPart& part, std::size_t index, ClusterMerge& merge) {
   auto step = backup_files::copy_files(backup / part.folder(), scratch, part.files);
   if (!step) return step;
   storage::RocksOptions options;
   options.directory = scratch;
   const auto rows = storage::RocksLook::open(options);
   if (!rows) return rows.error();
-  for (const BytesView key : restored_meta_keys) {
-    const auto row = (*rows)->get(storage::Family::meta, key);
-    if (!row) return row.error();
-    const BackupPart& provider =
-        key == storage::clock_key ? leading_part(manifest) : manifest.parts.front();
-    if (const Bytes value = row->value_or(""); !value.empty() && &part == &provider)
-      store.put_meta(key, value);
-  }
-  if (&part == &manifest.parts.front()) {
-    const auto copy = storage::read_definitions(**rows);
-    if (!copy) return copy.error();
-    // The single row is valid in every format.
-    if (copy->is_stored) {
-      store.put_meta(storage::definitions_key,
-                     storage::encode_row(storage::single_row_of(copy->definitions)));
-    }
-  }
-  // The checkpoints are moments apart, and count as simultaneous.
-  RestoredStore::Source source{**rows, {}, {part.store_time, common_time(manifest).store}};
-  for (const std::uint16_t lane : part.lanes) source.lanes.set(lane);
-  return store.take_lanes(source);
+  return merge.take(index, **rows);
 }
 
 Result<std::uint64_t> merge_parts(const std::filesystem::path& backup,
@@ -76,11 +36,13 @@ Result<std::uint64_t> merge_parts(const std::filesystem::path& backup,
   if (std::filesystem::create_directories(directory, error))
     std::filesystem::permissions(directory, std::filesystem::perms::owner_all, error);
   if (error) return backup_files::fault(directory, error.message());
-  auto store = RestoredStore::open(directory);
+  const auto store = open_restored_store(directory);
   if (!store) return store.error();
-  for (const BackupPart& part : manifest.parts) {
+  ClusterMerge merge{**store, {manifest.parts.begin(), manifest.parts.end()}};
+  for (std::size_t index = 0; index < manifest.parts.size(); ++index) {
+    const BackupPart& part = manifest.parts[index];
     const std::filesystem::path scratch = directory.parent_path() / part.folder();
-    const auto merged = merge_part(backup, scratch, manifest, part, *store);
+    const auto merged = merge_part(backup, scratch, part, index, merge);
     if (!merged) return merged.error();
     std::filesystem::remove_all(scratch, error);
   }
@@ -88,9 +50,7 @@ Result<std::uint64_t> merge_parts(const std::filesystem::path& backup,
   std::random_device device;
   const storage::NodeRow node{std::uint64_t{device()} << 32 | device() | 1, manifest.format,
                               manifest.term, false};
-  store->put_meta(storage::node_key, storage::encode_row(node));
-  store->put_meta(storage::time_key, storage::encode_row(common_time(manifest)));
-  return store->hold_open_commands(common_time(manifest).wall);
+  return merge.finish(node);
 }
 
 }  // namespace

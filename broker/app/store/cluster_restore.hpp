@@ -12,15 +12,11 @@
 
 #include "broker/app/store/backup.hpp"
 #include "broker/app/store/backup_files.hpp"
+#include "broker/start/cluster_merge.hpp"
 
 namespace naru::broker {
 
-struct BackupPart {
-  std::uint16_t node = 0;
-  // One moment in that node's store time and in the cluster's wall time.
-  StoreMillis store_time = 0;
-  WallMillis taken_at = 0;
-  std::vector<std::uint16_t> lanes;
+struct BackupPart : MemberCopy {
   backup_files::StoredFiles files;
 
   std::string folder() const { return "node-" + std::to_string(node); }

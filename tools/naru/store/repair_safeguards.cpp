@@ -3,8 +3,9 @@
 
 #include <algorithm>
 
-#include "broker/app/store/restored_store.hpp"
+#include "broker/app/store/backup.hpp"
 #include "broker/session/leader/record_set.hpp"
+#include "broker/start/restored_store.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/tables/lane_reader.hpp"
 #include "storage/tables/lane_rows.hpp"
@@ -129,9 +130,9 @@ Result<void> apply_safeguards(const std::string& directory, Gaps gaps) {
   const Result<bool> can_hold = complete_rows(directory, gaps);
   if (!can_hold) return can_hold.error();
   if (!*can_hold || std::ranges::all_of(gaps, is_in_blobs)) return {};
-  auto store = broker::RestoredStore::open(directory);
+  const auto store = broker::open_restored_store(directory);
   if (!store) return store.error();
-  const auto held = store->hold_open_commands(SystemClock{}.wall());
+  const auto held = broker::RestoredStore{**store}.hold_open_commands(SystemClock{}.wall());
   if (!held) return held.error();
   return {};
 }

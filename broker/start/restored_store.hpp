@@ -1,18 +1,17 @@
-// broker/app/store/restored_store.hpp
+// broker/start/restored_store.hpp
 //
 // RestoredStore writes a store that a restore is making, while no node runs on it. It takes lanes
 // from the stores of a cluster's members, and marks the open commands as held.
 //
-// File IO, on one thread. Memory is bounded by one batch and one journal entry.
+// Uses the stores through KvStore only, on one thread. The store must outlive it. Memory is bounded
+// by one batch and one journal entry.
 #pragma once
 
 #include <bitset>
 #include <map>
-#include <memory>
-#include <string>
 
 #include "cluster/lanes/lane_id.hpp"
-#include "storage/kv/rocks_kv.hpp"
+#include "storage/kv/kv_store.hpp"
 #include "storage/tables/journal.hpp"
 #include "storage/tables/record_times.hpp"
 
@@ -27,9 +26,8 @@ class RestoredStore {
     storage::TimeShift shift;
   };
 
-  static Result<RestoredStore> open(const std::string& directory);
+  explicit RestoredStore(storage::KvStore& store) : store_(store) {}
 
-  const storage::KvStore& rows() const { return *store_; }
   // Also takes the retained messages that are newer than those it has.
   Result<void> take_lanes(const Source& source);
   Result<void> take_all_retained(const Source& source);
@@ -48,18 +46,15 @@ class RestoredStore {
   void write(const storage::Record& record);
   Result<void> commit();
 
-  std::unique_ptr<storage::RocksKv> store_;
+  storage::KvStore& store_;
   storage::Batch batch_;
   std::uint64_t next_entry_ = 1;
   std::map<std::uint64_t, std::uint64_t>
       lenders_;  // From the current source's journal numbers to the new ones.
 };
 
-// Makes a new store that has only the retained messages and their clears.
-Result<void> copy_retained_messages(const storage::KvStore& from, const std::string& directory);
-
 // For the restore of one store. Refuses a store whose cluster would not know of the marks.
-Result<std::uint64_t> hold_commands_of_node(const std::string& directory, bool is_member,
+Result<std::uint64_t> hold_commands_of_node(storage::KvStore& store, bool is_member,
                                             WallMillis backup_at);
 
 }  // namespace naru::broker

@@ -1,5 +1,5 @@
-// broker/app/store/restored_store.cpp
-#include "broker/app/store/restored_store.hpp"
+// broker/start/restored_store.cpp
+#include "broker/start/restored_store.hpp"
 
 #include <utility>
 
@@ -29,16 +29,6 @@ SharedBytes shift_message(BytesView message, const storage::TimeShift& shift) {
 
 }  // namespace
 
-Result<RestoredStore> RestoredStore::open(const std::string& directory) {
-  storage::RocksOptions options;
-  options.directory = directory;
-  auto opened = storage::RocksKv::open(options);
-  if (!opened) return opened.error();
-  RestoredStore store;
-  store.store_ = std::move(*opened);
-  return store;
-}
-
 template <class Visitor>
 Result<void> RestoredStore::each_row(const storage::KvStore& from, Family family,
                                      const Visitor& visit) {
@@ -54,7 +44,7 @@ Result<void> RestoredStore::each_row(const storage::KvStore& from, Family family
 }
 
 Result<void> RestoredStore::commit() {
-  return store_->commit(std::exchange(batch_, {}), storage::Durability::synced);
+  return store_.commit(std::exchange(batch_, {}), storage::Durability::synced);
 }
 
 void RestoredStore::write(const storage::Record& record) {
@@ -142,7 +132,7 @@ bool RestoredStore::take_entry(const Source& source, BytesView value) {
 
 bool RestoredStore::take_retained(const Source& source, BytesView topic, BytesView value) {
   storage::RetainedRow row = storage::read_retained(value);
-  const auto known = store_->get(Family::retained, topic);
+  const auto known = store_.get(Family::retained, topic);
   if (!known || (!row.message && !row.is_clear)) return false;
   const Bytes current = known->value_or("");
   if (!current.empty() && storage::read_retained(current).version >= row.version) return true;
@@ -154,7 +144,7 @@ bool RestoredStore::take_retained(const Source& source, BytesView topic, BytesVi
 
 Result<std::uint64_t> RestoredStore::hold_campaigns() {
   std::uint64_t count = 0;
-  const auto step = each_row(*store_, Family::stream, [&](BytesView key, BytesView value) {
+  const auto step = each_row(store_, Family::stream, [&](BytesView key, BytesView value) {
     const LaneId lane = ByteReader{key}.u16();
     if (lane != cluster::lane_of(RecordSet::key)) return true;
     std::optional<storage::Body> body = storage::body_of_row(Family::stream, key, value);
@@ -175,7 +165,7 @@ Result<std::uint64_t> RestoredStore::hold_open_commands(WallMillis backup_at) {
   const Result<std::uint64_t> campaigns = hold_campaigns();
   if (!campaigns) return campaigns.error();
   std::uint64_t count = *campaigns;
-  const auto step = each_row(*store_, Family::ledger, [&](BytesView key, BytesView value) {
+  const auto step = each_row(store_, Family::ledger, [&](BytesView key, BytesView value) {
     CommandRow command;
     if (!storage::decode_command(value, command) || command.steps.empty()) return false;
     if (has_ended(state_of(command))) return true;
@@ -188,17 +178,9 @@ Result<std::uint64_t> RestoredStore::hold_open_commands(WallMillis backup_at) {
   return count;
 }
 
-Result<void> copy_retained_messages(const storage::KvStore& from, const std::string& directory) {
-  auto store = RestoredStore::open(directory);
-  if (!store) return store.error();
-  return store->take_all_retained({from, {}, {}});
-}
-
-Result<std::uint64_t> hold_commands_of_node(const std::string& directory, bool is_member,
+Result<std::uint64_t> hold_commands_of_node(storage::KvStore& store, bool is_member,
                                             WallMillis backup_at) {
-  auto store = RestoredStore::open(directory);
-  if (!store) return store.error();
-  auto node = storage::next_incarnation(store->rows(), 0);
+  auto node = storage::next_incarnation(store, 0);
   if (!node) return node.error();
   if (node->has_raft_logs()) {
     return Error{
@@ -212,8 +194,9 @@ Result<std::uint64_t> hold_commands_of_node(const std::string& directory, bool i
                      std::to_string(feature::restored_holds.version)};
   }
   node->raise_format(feature::restored_holds.version);
-  store->put_meta(storage::node_key, storage::encode_row(*node));
-  return store->hold_open_commands(backup_at);
+  RestoredStore restored{store};
+  restored.put_meta(storage::node_key, storage::encode_row(*node));
+  return restored.hold_open_commands(backup_at);
 }
 
 }  // namespace naru::broker
