@@ -25,6 +25,7 @@
 #include "broker/config/sink_config.hpp"
 #include "broker/config/sink_grants.hpp"
 #include "broker/config/source_config.hpp"
+#include "broker/session/context/downtime_counts.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/log.hpp"
 #include "storage/base/options.hpp"
@@ -35,7 +36,6 @@ namespace naru::broker {
 enum class QueueDrop : std::uint8_t { newest, oldest };
 enum class FrontHop : std::uint8_t { direct, encode };
 enum class OnCorrupt : std::uint8_t { refuse, start_empty, automatic };
-enum class DowntimeCounts : std::uint8_t { automatic, always, never };
 // In the order of the words in the table, which are mosquitto's.
 enum class LogType : std::uint8_t {
   none,

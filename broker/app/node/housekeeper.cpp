@@ -1,7 +1,6 @@
 #include "broker/app/node/housekeeper.hpp"
 
 #include <algorithm>
-#include <iterator>
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
@@ -18,18 +17,14 @@
 #include "broker/app/store/scrubber.hpp"
 #include "broker/app/store/space_keeper.hpp"
 #include "broker/app/store/store_verifier.hpp"
-#include "broker/session/leader/lane_commands.hpp"
 #include "storage/base/behaviour_table.hpp"
 #include "storage/base/log.hpp"
-#include "storage/tables/schema.hpp"
 
 namespace naru::broker {
 
 namespace {
 
 constexpr Seconds round_interval{1};
-constexpr StoreMillis idle_time_write_interval = 600'000;
-constexpr std::uint64_t idle_time_write_rounds = 600, uptime_write_rounds = 10;
 constexpr std::uint64_t definition_wait_rounds = 5;
 constexpr std::uint64_t rule_sync_rounds = 5, rule_watch_rounds = 5;
 constexpr std::uint64_t settings_check_rounds = 2;
@@ -37,16 +32,6 @@ constexpr std::uint64_t certificate_check_rounds = 2, flapping_watch_rounds = 2;
 constexpr std::uint64_t backup_scan_rounds = 60;
 constexpr std::uint64_t journal_trim_rounds = 30;
 constexpr std::uint64_t full_disk_trim_rounds = 2;
-
-// Returns how far the wall clock jumped when it was last set.
-std::int64_t last_clock_step_s(const storage::ClockRow& clock) {
-  if (clock.settings.size() < 2) return 0;
-  const auto offset = [](const storage::ClockRow::Setting& setting) {
-    return static_cast<std::int64_t>(setting.wall - setting.store);
-  };
-  const auto last = clock.settings.rbegin();
-  return (offset(*last) - offset(*std::next(last))) / 1000;
-}
 
 // One node with the wrong retention in its file must not delete the cluster's records.
 std::vector<StreamConfig> undisputed(std::vector<StreamConfig> streams,
@@ -79,6 +64,8 @@ void Housekeeper::start() {
     journal_.ask_instead(
         [replication](auto then) { replication->ask_journal_need(std::move(then)); });
   }
+  clock_shards_ = {[this](const ClockKeeper::Work& work) { post_to_all(shards_, work); },
+                   [this](const ClockKeeper::Work& work) { shards_[0]->post(work); }};
   signals_.has_new_lead = membership_.cluster != nullptr;
   clock_.watch_leads([this] {
     const std::lock_guard lock{mutex_};
@@ -160,7 +147,7 @@ void Housekeeper::run() {
 void Housekeeper::do_round(std::uint64_t round) {
   store_clock(round);
   store_clock_trust(round);
-  watch_clock();
+  watch_clock(round);
   const bool has_waited =
       round == definition_wait_rounds && rules_.end_wait(RuleBook::Wait::briefly);
   if (rules_.refresh() || has_waited) {
@@ -209,73 +196,43 @@ void Housekeeper::do_round(std::uint64_t round) {
   journal_.trim(is_disk_full);
 }
 
-void Housekeeper::watch_clock() {
+ClockKeeper::Round Housekeeper::read_clocks(std::uint64_t round) const {
+  return {.number = round,
+          .store_now = clock_.store_now(),
+          .wall = clock_.wall(),
+          .is_synchronized = is_clock_synchronised(),
+          .is_doubted = clock_.is_doubted(),
+          .is_replicated = membership_.replication != nullptr,
+          .spares_disk = config_.profile == Profile::pi};
+}
+
+void Housekeeper::watch_clock(std::uint64_t round) {
   const std::int64_t offset = clock_.own_offset();
   const bool is_off = std::abs(offset) > clock_offset_max;
-  if (std::exchange(clock_events_.is_off, is_off) != is_off) {
+  if (std::exchange(is_clock_off_, is_off) != is_off) {
     log(is_off ? Severity::warning : Severity::notice, "clock_offset", {{"ahead_ms", offset}});
   }
-  const LastRun& last = store_.last_run;
-  const bool ends_doubt = last.doubts_clock && !clock_.is_doubted() &&
-                          !std::exchange(clock_events_.has_ended_doubt, true);
-  const bool synchronizes = last.doubts_downtime && is_clock_synchronised() &&
-                            !std::exchange(clock_events_.has_synchronized, true);
-  if (!ends_doubt && !synchronizes) return;
+  const ClockKeeper::Trust trust = store_.clock_keeper.end_doubts(read_clocks(round));
+  if (trust == ClockKeeper::Trust::unchanged) return;
   clock_.tick();  // The cluster's time must follow the synchronized clock first.
-  if (synchronizes) store_.boots.date_boot(clock_.store_now(), clock_.wall());
-  log(Severity::notice, "clock_trusted", {{"held_commands", last.held_commands.load()}});
-  post_to_all(shards_, [](ShardCore& core) { core.lanes().commands().trust_clock(); });
+  if (trust == ClockKeeper::Trust::synchronized)
+    store_.boots.date_boot(clock_.store_now(), clock_.wall());
+  log(Severity::notice, "clock_trusted",
+      {{"held_commands", store_.clock_keeper.held_commands().load()}});
+  ClockKeeper::release_commands(clock_shards_);
 }
 
-// A doubt outlives this run only while commands are held, so a machine without NTP gets over it.
 void Housekeeper::store_clock_trust(std::uint64_t round) {
-  constexpr std::uint64_t election_rounds = 30;  // Until then, no command may be known yet.
-  LastRun& last = store_.last_run;
-  const bool may_hold = round == 0 || last.held_commands != 0 || clock_.peers_hold_commands() ||
-                        (membership_.replication && round < election_rounds);
-  const storage::ClockTrustRow row{is_clock_synchronised() || (clock_.is_doubted() && may_hold),
-                                   clock_.leads()};
   const FormatVersion version =
       membership_.cluster ? membership_.cluster->format_version() : store_.node.format_version();
-  if (!supports(version, feature::cluster_time) || std::exchange(last.clock_trust, row) == row)
-    return;
-  shards_[0]->post([value = storage::encode_row(row)](ShardCore& core) {
-    core.lanes().put_meta(storage::clock_trust_key, value);
-  });
+  if (!supports(version, feature::cluster_time)) return;
+  store_.clock_keeper.store_trust(read_clocks(round), clock_.peers_hold_commands(), clock_.leads(),
+                                  clock_shards_);
 }
 
-// An idle node writes nothing, with three exceptions. While stored data waits for a deadline, store
-// time is saved now and then, or a node that loses power daily would never reach it. And a step of
-// the wall clock is saved, or the next start would take it for downtime. And while clients
-// are connected the time is saved, since after a crash it is when they were last seen. A
-// replicated node leaves that to the next leader.
 void Housekeeper::store_clock(std::uint64_t round) {
-  const bool is_rare = config_.profile == Profile::pi;
-  const bool is_idle = clock_.store_now() >= store_.time_kept + uptime_write_rounds * 1000 / 2;
-  if (round % (is_rare ? idle_time_write_rounds : uptime_write_rounds) == 0 && is_idle &&
-      !membership_.replication) {
-    post_to_all(shards_, [this](ShardCore& core) {
-      if (core.settings().fleet.devices_per_lane == 0) return;
-      core.lanes().each_lane([&](const LaneState& lane) {
-        if (!core.lanes().present_in(lane.lane()).empty()) store_.time_write.is_needed = true;
-      });
-    });
-  }
-  const bool was_set = note_wall(store_.clock, clock_.store_now(), clock_.wall());
-  const StoreMillis last =
-      std::max({store_.time_kept.load(), store_.time_write.asked_at, store_.store_base});
-  if (clock_.store_now() >= last + idle_time_write_interval) {
-    store_.time_write.asked_at = clock_.store_now();
-    post_to_all(shards_, [this](ShardCore& core) {
-      if (core.lanes().waits_for_time()) store_.time_write.is_needed = true;
-    });
-  }
-  if (!store_.time_write.is_needed.exchange(false) && !was_set) return;
-  if (was_set) log(Severity::notice, "clock_set", {{"by_s", last_clock_step_s(store_.clock)}});
-  store_.time_kept = 0;  // Makes the next commit, which follows here, include store time.
-  shards_[0]->post([row = storage::encode_row(store_.clock)](ShardCore& core) {
-    core.lanes().put_meta(storage::clock_key, row);
-  });
+  if (const auto step_s = store_.clock_keeper.store_clock(read_clocks(round), clock_shards_))
+    log(Severity::notice, "clock_set", {{"by_s", *step_s}});
 }
 
 }  // namespace naru::broker

@@ -59,8 +59,9 @@ class Housekeeper {
   void run();
   // The work of each second. Rounds count from 1.
   void do_round(std::uint64_t round);
+  ClockKeeper::Round read_clocks(std::uint64_t round) const;
   void store_clock(std::uint64_t round);
-  void watch_clock();
+  void watch_clock(std::uint64_t round);
   void store_clock_trust(std::uint64_t round);
 
   const Config& config_;
@@ -78,10 +79,8 @@ class Housekeeper {
   ApiEndpoint& api_;
   JournalKeeper journal_;
   RateLimit flush_lines_{Seconds{600}};
-  struct {
-    bool has_ended_doubt = false, has_synchronized = false;  // The shards know of these.
-    bool is_off = false;                                     // As last logged.
-  } clock_events_;
+  ClockKeeper::Shards clock_shards_;
+  bool is_clock_off_ = false;  // As last logged.
   std::mutex mutex_;
   std::condition_variable stop_signal_;
   struct {

@@ -15,17 +15,13 @@
 #include "broker/api/metrics/sys_topics.hpp"
 #include "broker/app/cluster/cluster_file.hpp"
 #include "broker/app/node/restored_retained.hpp"
-#include "broker/app/node/snapshot_holds.hpp"
 #include "broker/app/store/node_retention.hpp"
 #include "broker/config/bridge_setup.hpp"
 #include "broker/config/builtin_streams.hpp"
 #include "broker/fleet/alert/alert_set.hpp"
-#include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/session/context/bridge_lock_id.hpp"
-#include "broker/session/leader/lane_commands.hpp"
-#include "broker/session/leader/spool.hpp"
 #include "broker/session/state/recovery.hpp"
-#include "broker/shard/device_row_check.hpp"
+#include "broker/start/lane_start.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "cluster/lanes/lane_places.hpp"
 #include "storage/base/behaviour_table.hpp"
@@ -56,19 +52,6 @@ std::unique_ptr<asio::thread_pool> start_thread(const char* name) {
   auto pool = std::make_unique<asio::thread_pool>(1);
   asio::post(*pool, [name] { pthread_setname_np(pthread_self(), name); });
   return pool;
-}
-
-// Logs the rows that cannot be decoded, and returns their number.
-std::size_t check_device_rows(const RecoveryTarget& target) {
-  std::size_t unreadable = 0;
-  for (LaneId lane = 0; lane < cluster::lane_count; ++lane) {
-    if (!target.leads(lane)) continue;
-    for (const Bytes& device : devices_with_unreadable_rows(target.lane(lane))) {
-      log(Severity::error, "device_row_unreadable", {{"device", device}});
-      ++unreadable;
-    }
-  }
-  return unreadable;
 }
 
 // A lane's share of a stream's keys, and some more, since keys do not spread evenly.
@@ -109,10 +92,6 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
   static_cast<DeliverySettings&>(settings) = delivery_settings(config);
   settings.beat_ms =
       static_cast<std::uint32_t>(beat_of(config_, membership_.replication != nullptr).count());
-  settings.node = store_.node.node;
-  settings.incarnation = store_.node.incarnation;
-  settings.was_stopped = store_.last_run.was_stopped;
-  settings.doubts_downtime = store_.last_run.doubts_downtime;
   settings.planted = variation_.planted;
   settings.shard = shard;
   settings.shards = static_cast<std::uint16_t>(config_.shards);
@@ -157,13 +136,14 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
                     static_cast<WallMillis>(config.device_retention.count()),
                     defined_builtin_stream(config, presence_events),
                     defined_builtin_stream(config, command_events),
-                    store_.last_run.until,
+                    0,  // Set by describe_run().
                     gate_.command_signer(),
                     config.commands,
                     config_.aws_iot,
                     config_.chirpstack,
                     gate_.device_registry(),
                     config_.clientid_suffix};
+  describe_run(store_.node, store_.last_run, settings);
   const std::shared_ptr<const AlertCatalog> catalog = reloader_.alerts();
   settings.fleet.alerts = catalog->alert_set;
   if (!catalog->zones.empty()) settings.fleet.zones = catalog->zone_set;
@@ -244,52 +224,32 @@ void Node::create_shards() {
 }
 
 Result<Recovered> Node::recover_lanes() {
-  const auto home = [this](LaneId lane) -> LaneShard& {
-    return shards_[lane % shards_.size()]->core().lanes();
-  };
   const cluster::move::Kept moving = membership_.moving();
-  const bool drops_retained = has_outdated_retained(store_, membership_);
-  RecoveryTarget target{
-      [&](LaneId lane) -> LaneState& { return home(lane).lane(lane); },
-      [&](BytesView topic, std::uint64_t version, storage::MessageRef message) {
-        if (drops_retained) return store_.first_rows.erase(storage::Family::retained, topic);
-        home(cluster::lane_of(topic)).load_retained(topic, version, std::move(message));
-      },
-      routes_,
-      store_.horizon,
-      [&](LaneId lane) {
-        return !membership_.directory ||
-               cluster::leads(membership_.member, lane, *membership_.directory, moving);
-      },
-      store_.node.node,
-      [&](const Arrived& arrived) { home(arrived.lane).load(arrived); },
-      [&](MemberNumber node, std::uint64_t number, BytesView row) {
-        auto hop = read_spooled(row);
-        if (hop) home(lane_of_sender(*hop)).spool().load(node, number, std::move(*hop));
-        return hop.has_value();
-      }};
-  if (membership_.replication) membership_.replication->recovery().adapt(target);
-  auto recovered = recover(*store_.look, target);
-  if (!recovered) return recovered.error();
-  recovered->unreadable += check_device_rows(target);
-  const bool is_rolled_back = store_.last_run.rollback != Rollback::none;
-  // A replica's rows must equal those of the others, unless there are none yet.
-  const bool has_only_copy =
-      !membership_.replication || (membership_.replication->recovery().logs.is_new() &&
-                                   membership_.directory->members.size() == 1);
-  if (membership_.replication) {
-    membership_.replication->recovery().finish(*recovered, is_rolled_back && !has_only_copy,
-                                               store_.first_rows);
-  }
-  if (is_rolled_back && has_only_copy) {
+  RecoveringNode node{
+      .shards = {},
+      .routes = routes_,
+      .horizon = store_.horizon,
+      .leads =
+          [&](LaneId lane) {
+            return !membership_.directory ||
+                   cluster::leads(membership_.member, lane, *membership_.directory, moving);
+          },
+      .replicas = membership_.replication ? &membership_.replication->recovery() : nullptr,
+      .is_only_member = membership_.directory && membership_.directory->members.size() == 1,
+      .drops_retained = has_outdated_retained(store_, membership_),
+      .hold_request = find_hold_request(config_.persistence_location)};
+  for (const auto& shard : shards_) node.shards.push_back(&shard->core());
+  const auto lanes = broker::recover_lanes(*store_.look, node, store_.node, store_.last_run,
+                                           clock_.wall(), store_.first_rows);
+  if (!lanes) return lanes.error();
+  for (const Bytes& device : lanes->unreadable_devices)
+    log(Severity::error, "device_row_unreadable", {{"device", device}});
+  if (lanes->has_skipped_offsets) {
     log(Severity::notice, "store_rolled_back",
         {{"effect", "stream offsets and sequences continue at higher numbers"}});
-    skip_rolled_back_offsets(target, clock_.wall(), store_.first_rows);
   }
-  Result<void> taken;
-  if (has_only_copy)
-    taken = hold_commands_if_asked(config_.persistence_location, target, store_, clock_.wall());
-  if (taken) taken = take_store(config_, store_, variation_.file_system);
+  const Recovered& recovered = lanes->counts;
+  const auto taken = take_store(config_, store_, variation_.file_system);
   if (!taken) return taken.error();
   remove_hold_request(config_.persistence_location);
   // The lanes of an interrupted move are not loaded.
@@ -297,17 +257,17 @@ Result<Recovered> Node::recover_lanes() {
   if (moving.taken) store_.horizon.hold(moving.taken->lanes);
   store_.horizon.begin();
   BackupSource::clean_up(config_.persistence_location);
-  store_.missing_messages = recovered->gaps;
-  if (recovered->unreadable != 0) {
-    store_.problems.push_back(std::to_string(recovered->unreadable) +
+  store_.missing_messages = recovered.gaps;
+  if (recovered.unreadable != 0) {
+    store_.problems.push_back(std::to_string(recovered.unreadable) +
                               " rows could not be read; stop narud and run `naru store check`");
   }
   log(Severity::notice, "recovered",
-      {{"sessions", recovered->sessions},
-       {"queued", recovered->queued},
-       {"retained", recovered->retained},
-       {"journal_entries", recovered->entries},
-       {"unreadable", recovered->unreadable},
+      {{"sessions", recovered.sessions},
+       {"queued", recovered.queued},
+       {"retained", recovered.retained},
+       {"journal_entries", recovered.entries},
+       {"unreadable", recovered.unreadable},
        {"incarnation", store_.node.incarnation}});
   tell_of_left_streams(shards_, rules_.streams());
   return recovered;
@@ -328,7 +288,7 @@ void Node::start_committer(std::uint64_t first_journal_number) {
     };
   }
   options.add_rows = [this](storage::Batch& batch) {
-    add_store_time(store_, batch, clock_.store_now(), clock_.wall());
+    store_.clock_keeper.add_time(batch, clock_.store_now(), clock_.wall());
   };
   threads_.committer =
       std::make_unique<storage::Committer>(*store_.erasures.kv, options, first_journal_number);
@@ -368,25 +328,22 @@ void Node::start_shards() {
   if (membership_.replication) membership_.replication->recovery().date_streams(store_time);
   const cluster::move::Kept moving = membership_.moving();
   const LastRun& last = store_.last_run;
-  WallMillis doubted_until = store_.boots.begin(
+  const WallMillis doubted_until = store_.boots.begin(
       config_.persistence_location,
       {shards_[0]->core().settings().can_be_gateway() ? store_.node.incarnation : 0,
        clock_.store_now(), last.store_until, clock_.system().wall(), last.until,
        is_clock_synchronised() || config_.downtime_counts == DowntimeCounts::always});
-  if (clock_.is_doubted() || clock_.wall() < last.until)
-    doubted_until = std::max(doubted_until, last.until);
+  const ShardStart start{.last = last,
+                         .downtime_counts = config_.downtime_counts,
+                         .is_clock_doubted = clock_.is_doubted(),
+                         .boots_doubt_until = doubted_until,
+                         .store_time_of = store_time,
+                         .held_commands = &store_.clock_keeper.held_commands(),
+                         .missed = &clock_.missed()};
   for (const auto& shard : shards_) {
     ShardCore& core = shard->core();
     if (moving.given) core.lanes().handover().close(moving.given->lanes);
-    core.begin_turn(clock_.now(), clock_.store_now(), clock_.wall());
-    core.lanes().date_streams(store_time);
-    LaneCommands& commands = core.lanes().commands();
-    commands.holds().begin({store_.store_base, clock_.is_doubted(), &store_.last_run.held_commands,
-                            &clock_.missed(),
-                            config_.downtime_counts == DowntimeCounts::automatic});
-    if (doubted_until != 0)
-      core.fleet().on_clock_doubted(doubted_until + 1'000);  // It is stored once a second.
-    core.start();
+    start_shard(core, start, clock_.now(), clock_.store_now(), clock_.wall());
     shard->start();
   }
 }
@@ -539,13 +496,8 @@ bool Node::drain_shards() {
 }
 
 void Node::store_stop(bool is_clean) {
-  storage::Batch batch;
-  store_.time_kept = 0;  // Also if it was stored a moment ago.
-  add_store_time(store_, batch, clock_.store_now(), clock_.wall());
-  if (is_clean) {
-    batch.put(storage::Family::meta, storage::stop_key,
-              storage::encode_row(storage::StopRow{store_.node.incarnation}));
-  }
+  const storage::Batch batch = store_.clock_keeper.rows_of_stop(store_.node.incarnation, is_clean,
+                                                                clock_.store_now(), clock_.wall());
   auto kept = store_.rows->sync_deferred();
   if (kept) kept = store_.kv->commit(batch, storage::Durability::synced);
   if (!kept) return log(Severity::error, "store_time_not_kept", {{"reason", kept.error().text}});

@@ -36,7 +36,7 @@ std::string clock_problem(const NodeClock& clock) {
 }
 
 std::string hold_problem(const NodeStatus& node) {
-  const std::size_t held = node.store.last_run.held_commands;
+  const std::size_t held = node.store.clock_keeper.held_commands();
   if (held == 0) return {};
   return std::to_string(held) + (held == 1 ? " command is held" : " commands are held") +
          (node.clock.is_doubted() ? " because the system clock is not trusted since the start"

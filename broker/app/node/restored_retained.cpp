@@ -31,10 +31,7 @@ bool sees_all_leaders(NodeCluster& cluster, MemberNumber peer) {
 
 bool has_outdated_retained(const NodeStore& store, const ClusterMembership& membership) {
   constexpr Seconds wait_max{6};  // For the links, and for an election.
-  const LastRun& last = store.last_run;
-  const bool is_restored =
-      last.rollback == Rollback::anything && last.torn_tails.empty() && !last.has_lost_writes;
-  if (!is_restored || !membership.replication || !membership.directory ||
+  if (!store.last_run.is_restored || !membership.replication || !membership.directory ||
       !store.look->scan(storage::Family::retained, {}, {})->valid())
     return false;
   std::vector<MemberNumber> peers;

@@ -1,10 +1,8 @@
 #include "broker/app/pipeline/bridges.hpp"
 
 #include <algorithm>
-#include <fstream>
 #include <future>
 #include <random>
-#include <sstream>
 
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/post.hpp>
@@ -50,11 +48,7 @@ class NodeBridgeClocks final : public BridgeClocks {
     return mqtt::ReceiptAge{age->least_ms, age->latest_date, age->is_undated};
   }
   void date_boot(WallMillis wall) override { boots_.date_boot(clock_.store_now(), wall); }
-  Bytes read_floors() const override {
-    std::ostringstream rows;
-    if (std::ifstream file = open_clock_file(floors_path_)) rows << file.rdbuf();
-    return rows.str();
-  }
+  Bytes read_floors() const override { return read_clock_file(floors_path_); }
   void write_floors(const Bytes& rows) override {
     // A full disk must not stop the bridge.
     (void)storage::write_synced_file(floors_path_, Bytes{clock_file_header} + rows);

@@ -1,22 +1,16 @@
 // broker/app/store/boot_log.cpp
 #include "broker/app/store/boot_log.hpp"
 
-#include <algorithm>
 #include <cstdio>
 #include <ctime>
-#include <sstream>
-#include <utility>
 
 #include "broker/app/store/clock_file.hpp"
 #include "broker/app/store/rollback.hpp"
-#include "broker/text/plausible_millis.hpp"
 #include "storage/kv/synced_file.hpp"
 
 namespace naru::broker {
 
 namespace {
-
-constexpr std::int64_t clock_slack_ms = 1'000;
 
 std::int64_t machine_uptime_ms() {
   timespec uptime{};
@@ -24,104 +18,33 @@ std::int64_t machine_uptime_ms() {
   return std::int64_t{uptime.tv_sec} * 1'000 + uptime.tv_nsec / 1'000'000;
 }
 
-std::uint64_t at_least_zero(std::int64_t ms) {
-  return static_cast<std::uint64_t>(std::max<std::int64_t>(0, ms));
-}
-
 }  // namespace
 
-void BootLog::read() {
-  std::ifstream file = open_clock_file(path_);
-  for (Run run; file >> run.incarnation >> run.boot >> run.store_zero >> run.last_uptime >>
-                run.booted_by >> run.wall_zero >> run.doubted_until;) {
-    // Without one of its runs, the log would give wrong ages to the earlier ones.
-    if (!are_plausible_millis({run.store_zero, run.last_uptime, run.booted_by, run.wall_zero}))
-      return runs_.clear();
-    runs_.push_back(run);
-  }
-}
-
 void BootLog::write() const {
-  std::ostringstream text;
-  text << clock_file_header;
-  for (const Run& run : runs_) {
-    text << run.incarnation << ' ' << run.boot << ' ' << run.store_zero << ' ' << run.last_uptime
-         << ' ' << run.booted_by << ' ' << run.wall_zero << ' ' << run.doubted_until << '\n';
-  }
   // An outdated log would take the end of this run for that of the last one.
-  if (!storage::write_synced_file(path_, text.str())) (void)std::remove(path_.c_str());
+  if (!storage::write_synced_file(path_, Bytes{clock_file_header} + history_.rows()))
+    (void)std::remove(path_.c_str());
 }
 
-WallMillis BootLog::begin(const std::string& data_directory, const Start& start) {
-  constexpr std::size_t runs_max = 256;
+WallMillis BootLog::begin(const std::string& data_directory, const BootHistory::Start& start) {
   const std::int64_t uptime = machine_uptime_ms();
   const std::lock_guard lock{mutex_};
   path_ = data_directory + "/boot";
-  if (start.last_wall != 0) read();
-  Run run{.incarnation = start.incarnation,
-          .boot = boot_id(),
-          .store_zero = uptime - static_cast<std::int64_t>(start.store_time),
-          .last_uptime = uptime,
-          .wall_zero = static_cast<std::int64_t>(start.wall) - uptime,
-          .doubted_until = start.last_wall};
-  // Without an id, each run counts as a boot. Its uptime then begins with it.
-  if (run.boot.empty()) {
-    run.boot = std::to_string(uptime);
-    run.store_zero -= std::exchange(run.last_uptime, 0);
-    run.wall_zero += uptime;
-  }
-  if (!runs_.empty()) {
-    Run& last = runs_.back();
-    last.last_uptime = std::max(last.last_uptime,
-                                last.store_zero + static_cast<std::int64_t>(start.last_store_time));
-    if (last.boot == run.boot) {
-      run.booted_by = last.booted_by;
-      if (run.wall_zero + clock_slack_ms >= last.wall_zero) run.doubted_until = 0;
-    }
-    run.doubted_until = std::max(run.doubted_until, last.doubted_until);
-  }
-  if (start.trusts_clock) {
-    run.booted_by = run.wall_zero;
-    run.doubted_until = 0;
-  }
-  if (runs_.size() >= runs_max) runs_.erase(runs_.begin());
-  runs_.push_back(run);
+  const WallMillis doubted_until =
+      history_.begin(read_clock_file(path_), {boot_id(), uptime}, start);
   write();
-  return run.doubted_until;
+  return doubted_until;
 }
 
 void BootLog::date_boot(StoreMillis store_time, WallMillis wall) {
-  constexpr std::int64_t slow_connect_ms = 60'000;  // It makes the boot seem that much later.
   const std::lock_guard lock{mutex_};
-  Run& run = runs_.back();
-  const std::int64_t booted_by = static_cast<std::int64_t>(wall - store_time) - run.store_zero;
-  if (booted_by > run.booted_by - clock_slack_ms && booted_by < run.booted_by + slow_connect_ms)
-    return;
-  run.booted_by = booted_by;
-  write();
+  if (history_.date_boot(store_time, wall)) write();
 }
 
-// Each boot has ended before the next one began. The last run of a boot knows its date best.
-std::optional<BootLog::Age> BootLog::age_of(std::uint32_t incarnation, StoreMillis at,
-                                            StoreMillis now) const {
+std::optional<BootHistory::Age> BootLog::age_of(std::uint32_t incarnation, StoreMillis at,
+                                                StoreMillis now) const {
   const std::lock_guard lock{mutex_};
-  const Run* last_of_boot = &runs_.back();
-  std::int64_t boot_age = last_of_boot->store_zero + static_cast<std::int64_t>(now);
-  std::optional<std::int64_t> booted_by;
-  for (auto run = runs_.rbegin(); run != runs_.rend() && incarnation != 0; ++run) {
-    if (run->boot != last_of_boot->boot) {
-      last_of_boot = &*run;
-      boot_age += run->last_uptime;
-      if (booted_by) *booted_by -= run->last_uptime;
-      if (run->booted_by != 0)
-        booted_by = std::min(booted_by.value_or(run->booted_by), run->booted_by);
-    }
-    if (run->incarnation != incarnation) continue;
-    const std::int64_t uptime = run->store_zero + static_cast<std::int64_t>(at);
-    return Age{at_least_zero(boot_age - uptime), booted_by ? at_least_zero(*booted_by + uptime) : 0,
-               last_of_boot != &runs_.back() && last_of_boot->booted_by == 0};
-  }
-  return std::nullopt;
+  return history_.age_of(incarnation, at, now);
 }
 
 }  // namespace naru::broker

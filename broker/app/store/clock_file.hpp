@@ -7,6 +7,7 @@
 #pragma once
 
 #include <fstream>
+#include <sstream>
 #include <string>
 #include <string_view>
 
@@ -14,13 +15,12 @@ namespace naru::broker {
 
 inline constexpr std::string_view clock_file_header = "naru-clock-format 1\n";
 
-// Returns the file at its first row, or a stream from which every read fails.
-inline std::ifstream open_clock_file(const std::string& path) {
-  std::ifstream file{path};
-  std::string header(clock_file_header.size(), '\0');
-  file.read(header.data(), std::ssize(header));
-  if (header != clock_file_header) file.setstate(std::ios::failbit);
-  return file;
+// Returns the rows after the header, or an empty string.
+inline std::string read_clock_file(const std::string& path) {
+  std::ostringstream content;
+  content << std::ifstream{path}.rdbuf();
+  const std::string text = content.str();
+  return text.starts_with(clock_file_header) ? text.substr(clock_file_header.size()) : "";
 }
 
 }  // namespace naru::broker

@@ -18,8 +18,7 @@ std::int64_t NodeClock::own_offset() const {
 }
 
 ClockTrust NodeClock::trust() const {
-  if (is_clock_synchronised()) return ClockTrust::synchronized;
-  return store_.last_run.doubts_clock && !is_accepted_ ? ClockTrust::doubted : ClockTrust::unknown;
+  return trust_in_clock(store_.last_run, is_clock_synchronised(), is_accepted_);
 }
 
 void NodeClock::join(MemberNumber self) {
@@ -33,27 +32,17 @@ void NodeClock::join(MemberNumber self) {
   cluster_ = std::make_unique<ClusterClock>(self, std::move(known));
 }
 
-// Goes by the earliest clock, so that no single one expires the cluster's data.
-StoreMillis NodeClock::uncounted_downtime() const {
-  std::int64_t offset = std::min<std::int64_t>(0, own_offset());
-  for (const auto& [peer, lead] : cluster_->leads())
-    offset = std::min(offset, cluster_->offset_of(peer).value_or(0));
-  const WallMillis earliest = wall() + static_cast<WallMillis>(offset);
-  const WallMillis counted =
-      store_.last_run.until + (own_store_time() - store_.store_base) + cluster_->missed();
-  return earliest - std::min(earliest, counted);
-}
-
 template <class Step>
 Bytes NodeClock::with_cluster(const Step& step) {
   const std::lock_guard lock{mutex_};
   if (!cluster_) return {};
   const std::size_t known = cluster_->leads().size();
   Bytes message = step(ClockReading{now(), system_.wall(), own_store_time() + deferred_, trust(),
-                                    store_.last_run.held_commands != 0});
+                                    store_.clock_keeper.held_commands() != 0});
   base_ = cluster_->base().value_or(no_base);
   if (store_.last_run.defers_downtime && !is_settled_ && cluster_->is_settled())
-    deferred_ = uncounted_downtime();
+    deferred_ =
+        uncounted_downtime(store_.last_run, *cluster_, wall(), own_offset(), own_store_time());
   const StoreMillis missed = cluster_->missed() + deferred_;
   if (missed_.exchange(missed) + 1'000 < missed) {
     log(Severity::notice, "downtime_counted", {{"seconds", missed / 1'000}});

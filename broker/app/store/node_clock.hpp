@@ -54,10 +54,9 @@ class NodeClock final : public Clock {
   static constexpr std::int64_t no_base = std::numeric_limits<std::int64_t>::min();
 
   StoreMillis own_store_time() const {
-    return store_.store_base + static_cast<StoreMillis>(uptime().count() / 1000);
+    return store_.last_run.resumes_at + static_cast<StoreMillis>(uptime().count() / 1000);
   }
   ClockTrust trust() const;
-  StoreMillis uncounted_downtime() const;
   template <class Step>
   Bytes with_cluster(const Step& step);
 

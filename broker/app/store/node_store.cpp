@@ -219,66 +219,33 @@ std::size_t tail_bytes_of(const Config& config, FormatVersion version) {
       config.memory_limit == 0 ? bytes_max : std::min(bytes_max, config.memory_limit / 24));
 }
 
-Result<void> judge_clock(NodeStore& store) {
-  constexpr WallMillis tolerance = 2'000;
-  auto trust = storage::read_clock_trust(*store.look);
-  if (!trust) return trust.error();
-  LastRun& last = store.last_run;
-  last.clock_trust = std::move(*trust);
-  const bool is_behind = store.wall_at_start + tolerance < last.until;
-  last.doubts_clock = last.doubts_downtime && (is_behind || last.clock_trust.expects_sync);
-  if (!last.doubts_clock) return {};
+void log_clock_doubts(const LastRun& last) {
+  if (last.doubts_downtime && last.downtime >= noted_downtime) {
+    log(Severity::notice, "downtime_not_counted",
+        {{"by_clock_s", last.downtime / 1000}, {"reason", "the system clock is not synchronised"}});
+  }
+  if (!last.doubts_clock()) return;
   log(Severity::warning, "clock_doubted",
-      {{"reason", is_behind ? "the system clock shows a time before the last run ended"
-                            : "the system clock is not synchronized yet"}});
-  if (!supports(store.node.format_version(), feature::cluster_time)) return {};
-  last.clock_trust.expects_sync = true;  // This run overwrites the time that proves it wrong.
-  store.first_rows.put(storage::Family::meta, storage::clock_trust_key,
-                       storage::encode_row(last.clock_trust));
-  return {};
+      {{"reason", last.clock_doubt == ClockDoubt::is_behind
+                      ? "the system clock shows a time before the last run ended"
+                      : "the system clock is not synchronized yet"}});
 }
 
 Result<void> read_node(const Config& config, const Clock& clock, bool has_replicas,
                        NodeStore& store) {
-  auto node = storage::next_incarnation(*store.look, random_node_id());
-  if (!node) return node.error();
-  store.node = *node;
-  const auto stop = storage::read_stop(*store.look);
-  if (!stop) return stop.error();
-  store.last_run.was_stopped = stop->incarnation != 0 && stop->incarnation + 1 == node->incarnation;
-  const auto kept = storage::read_time(*store.look);
-  if (!kept) return kept.error();
-  store.wall_at_start = clock.wall();
-  store.last_run.until = kept->wall;
-  store.last_run.store_until = kept->store;
-  store.last_run.defers_downtime =
-      config.downtime_counts == DowntimeCounts::always && has_replicas && kept->wall != 0 &&
-      supports(store.node.format_version(), feature::cluster_time) && !is_clock_synchronised();
-  const bool trusted =
-      (config.downtime_counts == DowntimeCounts::always && !store.last_run.defers_downtime) ||
-      (config.downtime_counts == DowntimeCounts::automatic && is_clock_synchronised());
-  store.store_base = storage::resume_store_time(*kept, store.wall_at_start, trusted);
-  store.last_run.doubts_downtime = config.downtime_counts == DowntimeCounts::automatic && !trusted;
-  const WallMillis away = store.wall_at_start - std::min(kept->wall, store.wall_at_start);
-  if (store.last_run.doubts_downtime && kept->wall != 0 && away >= noted_downtime) {
-    log(Severity::notice, "downtime_not_counted",
-        {{"by_clock_s", away / 1000}, {"reason", "the system clock is not synchronised"}});
-  }
-  if (store.last_run.rollback == Rollback::anything) {
-    store.node.incarnation =
-        incarnation_after_rollback(store.node.incarnation, kept->wall != 0 ? away : 0);
-  }
-  store.first_rows.put(storage::Family::meta, storage::node_key, storage::encode_row(store.node));
-  auto settings = storage::read_clock(*store.look);
-  if (!settings) return settings.error();
-  store.clock = std::move(*settings);
-  const bool was_there = kept->wall != 0;
-  if (store.clock.settings.empty() && was_there) note_wall(store.clock, kept->store, kept->wall);
-  if (note_wall(store.clock, store.store_base, store.wall_at_start)) {
-    store.first_rows.put(storage::Family::meta, storage::clock_key,
-                         storage::encode_row(store.clock));
-  }
-  if (auto judged = judge_clock(store); !judged) return judged;
+  auto stored = read_stored_runs(*store.look, random_node_id());
+  if (!stored) return stored.error();
+  StoreMarks marks = find_marks(config.persistence_location);
+  marks.has_torn_tail = !store.log_damage.torn_tails.empty();
+  marks.has_lost_writes = store.log_damage.has_lost_writes;
+  StartDecision start =
+      decide_start(marks, {clock.wall(), is_clock_synchronised()},
+                   {config.downtime_counts, has_replicas, {}}, std::move(*stored));
+  store.node = start.node;
+  store.last_run = std::move(start.last_run);
+  store.clock = std::move(start.clock);
+  store.first_rows.append(start.first_rows);
+  log_clock_doubts(store.last_run);
   const auto secret = recall_secret(config, store);
   if (!secret) return secret;
   const auto recalled = recall_bridges(config, store);
@@ -346,8 +313,8 @@ Result<void> look_at_store(const Config& config, const Clock& clock, bool has_re
       look && std::getline(std::ifstream{options.directory + damage_file}, reason))
     return Error{Errc::corrupt, reason};
   if (look) {
-    store.last_run.torn_tails = (*look)->torn_tails();
-    store.last_run.has_lost_writes = (*look)->has_lost_writes();
+    store.log_damage.torn_tails = (*look)->torn_tails();
+    store.log_damage.has_lost_writes = (*look)->has_lost_writes();
     store.read_only = std::move(*look);
   } else if (look.error().code == Errc::not_found) {
     if (fs::exists(options.directory + ".partial", error)) {
@@ -360,11 +327,7 @@ Result<void> look_at_store(const Config& config, const Clock& clock, bool has_re
   }
   store.look = std::make_unique<storage::PackingStore>(*store.read_only);
   if (auto loaded = store.look->load(); !loaded) return loaded;
-  // A disk that reports a sync too early can also tear writes that were acknowledged.
-  store.last_run.rollback = store.last_run.torn_tails.empty() && !store.last_run.has_lost_writes
-                                ? find_rollback(config.persistence_location)
-                                : Rollback::anything;
-  if (store.last_run.has_lost_writes) {
+  if (store.log_damage.has_lost_writes) {
     const std::string text =
         "the write-ahead log has lost writes that were synced; check the disk, and that nothing "
         "deletes or rotates " +
@@ -379,10 +342,10 @@ Result<void> look_at_store(const Config& config, const Clock& clock, bool has_re
 
 Result<void> take_store(const Config& config, NodeStore& store,
                         const std::shared_ptr<void>& file_system) {
-  if (store.last_run.has_lost_writes) {  // The first commit overwrites the evidence.
+  if (store.log_damage.has_lost_writes) {  // The first commit overwrites the evidence.
     if (auto marked = mark_rolled_back(config.persistence_location); !marked) return marked;
   }
-  const auto cut = cut_torn_tails(config.persistence_location, store.last_run.torn_tails);
+  const auto cut = cut_torn_tails(config.persistence_location, store.log_damage.torn_tails);
   if (!cut) return cut;
   store.look.reset();
   store.read_only.reset();  // Its lock has kept other processes away until here.
@@ -397,16 +360,6 @@ Result<void> take_store(const Config& config, NodeStore& store,
   store.rows = std::move(layers->rows);
   store.erasures.kv = std::move(layers->erasing);
   return mark_running(config.persistence_location, config.durability);
-}
-
-void add_store_time(NodeStore& store, storage::Batch& batch, StoreMillis time, WallMillis wall) {
-  if (store.time_kept != 0 && time < store.time_kept + 1'000) return;
-  store.time_kept = time;
-  // The next start must doubt a slow clock too, also where no ClockTrustRow can be stored.
-  if (store.last_run.doubts_clock && store.last_run.held_commands != 0)
-    wall = std::max(wall, store.last_run.until + (time - store.store_base));
-  batch.put(storage::Family::meta, storage::time_key,
-            storage::encode_row(storage::TimeRow{time, wall}));
 }
 
 // The writes wait in the tails, which no member of a cluster has.

@@ -21,6 +21,7 @@
 #include "broker/app/store/store_damage.hpp"
 #include "broker/config/config.hpp"
 #include "broker/fleet/erasure/erasing_store.hpp"
+#include "broker/start/clock_keeper.hpp"
 #include "storage/kv/page_store.hpp"
 #include "storage/kv/rocks_kv.hpp"
 #include "storage/kv/torn_tail.hpp"
@@ -38,17 +39,8 @@ struct BridgeRemains {
   std::vector<Bytes> former_remote_filters;  // Of no line now; the remote broker may have them.
 };
 
-struct LastRun {
-  bool was_stopped = false;      // It ended in order.
-  bool doubts_downtime = false;  // The time since then is unknown.
-  bool defers_downtime = false;  // NodeClock counts it, once a peer has checked the clock.
-  WallMillis until = 0;          // The last time that it has stored; 0 if there was no run.
-  StoreMillis store_until = 0;   // The same in store time.
-  // The system clock is evidently wrong: it is behind `until`, or has lost its synchronization.
-  bool doubts_clock = false;
-  storage::ClockTrustRow clock_trust;         // As it is stored; later the housekeeper's.
-  std::atomic<std::size_t> held_commands{0};  // Of the lanes that this node leads.
-  Rollback rollback = Rollback::none;
+// What look_at_store() has found in the write-ahead log.
+struct LogDamage {
   bool has_lost_writes = false;               // They were synced, and the log no longer has them.
   std::vector<storage::TornTail> torn_tails;  // take_store() sets them aside.
 };
@@ -72,16 +64,11 @@ struct NodeStore {
   std::uint64_t journal_end_at_start = 0;       // The highest number that the start has found.
   storage::NodeRow node;
   LastRun last_run;
-  mutable BootLog boots;       // Bridges report the time of their remote brokers to it.
-  Bytes secret;                // One for all nodes of a cluster.
-  StoreMillis store_base = 0;  // Store time when the process started.
-  WallMillis wall_at_start = 0;
-  std::atomic<StoreMillis> time_kept{0};  // On disk; 0: not in this run.
-  struct {
-    StoreMillis asked_at = 0;            // When the housekeeper asked whether it is needed.
-    std::atomic<bool> is_needed{false};  // A shard has said so.
-  } time_write;
-  storage::ClockRow clock;             // How the wall clock went; later the housekeeper's.
+  LogDamage log_damage;
+  mutable BootLog boots;    // Bridges report the time of their remote brokers to it.
+  Bytes secret;             // One for all nodes of a cluster.
+  storage::ClockRow clock;  // How the wall clock went; later the housekeeper's.
+  ClockKeeper clock_keeper{last_run, clock};
   bool is_marked_deferred = false;     // Set by admit_deferred(); never cleared.
   std::vector<std::string> problems;   // For `naru status`.
   std::vector<std::string> set_aside;  // Corrupt stores, of this start and of earlier ones.
@@ -98,10 +85,6 @@ Result<void> look_at_store(const Config& config, const Clock& clock, bool has_re
                            NodeStore& store, const std::shared_ptr<void>& file_system);
 Result<void> take_store(const Config& config, NodeStore& store,
                         const std::shared_ptr<void>& file_system);
-
-// Adds what time it is, unless the store has been told within the last second: so that it is never
-// further behind what it holds, whenever the process ends. On the thread that commits.
-void add_store_time(NodeStore& store, storage::Batch& batch, StoreMillis time, WallMillis wall);
 
 // Returns true if the node's configuration and format let it defer writes.
 bool can_defer_writes(const Config& config, const NodeStore& store);

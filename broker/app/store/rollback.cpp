@@ -1,6 +1,5 @@
 #include "broker/app/store/rollback.hpp"
 
-#include <cmath>
 #include <filesystem>
 #include <fstream>
 
@@ -15,6 +14,7 @@ constexpr const char* backup_file = "/backup.json";
 constexpr const char* founder_file = "/founder";
 constexpr const char* unsynced_file = "/unsynced";
 constexpr const char* deferred_file = "/deferred";
+constexpr const char* hold_request_file = "/hold_commands";
 
 // Returns an empty string if the file cannot be read.
 std::string first_line_of(const std::string& path) {
@@ -28,14 +28,14 @@ std::string first_line_of(const std::string& path) {
 
 std::string boot_id() { return first_line_of("/proc/sys/kernel/random/boot_id"); }
 
-Rollback find_rollback(const std::string& data_directory) {
-  std::error_code ignored;
-  if (std::filesystem::exists(data_directory + rolled_back_file, ignored) ||
-      std::filesystem::exists(data_directory + backup_file, ignored))
-    return Rollback::anything;
-  const bool may_lack_writes = has_unsynced_writes(data_directory) ||
-                               std::filesystem::exists(data_directory + deferred_file, ignored);
-  return may_lack_writes ? Rollback::unsynced_writes : Rollback::none;
+StoreMarks find_marks(const std::string& data_directory) {
+  const auto exists = [&data_directory](const char* file) {
+    std::error_code ignored;
+    return std::filesystem::exists(data_directory + file, ignored);
+  };
+  return {.is_restored = exists(rolled_back_file) || exists(backup_file),
+          .has_unsynced_writes = has_unsynced_writes(data_directory),
+          .has_deferred_writes = exists(deferred_file)};
 }
 
 bool has_unsynced_writes(const std::string& data_directory) {
@@ -62,13 +62,15 @@ bool is_founder(const std::string& data_directory) {
   return std::filesystem::exists(data_directory + founder_file, ignored);
 }
 
-// The count has 24 bits in a lane's term, too few for a time. The step grows with the store's age,
-// so that a second restore of one backup gets higher numbers than the first: 1,000 at once, 5,700
-// after a day, 91,000 after a year.
-std::uint32_t incarnation_after_rollback(std::uint32_t incarnation, WallMillis age) {
-  constexpr double skipped_max = 1u << 22;
-  const double next = incarnation + 1'000 + 16 * std::sqrt(static_cast<double>(age) / 1'000);
-  return next < skipped_max ? static_cast<std::uint32_t>(next) : incarnation;
+std::string find_hold_request(const std::string& data_directory) {
+  std::error_code ignored;
+  const std::string path = data_directory + hold_request_file;
+  return std::filesystem::exists(path, ignored) ? path : std::string{};
+}
+
+void remove_hold_request(const std::string& data_directory) {
+  std::error_code ignored;
+  std::filesystem::remove(data_directory + hold_request_file, ignored);
 }
 
 // A removal that a power loss undoes only skips some more numbers, so it is not synced.

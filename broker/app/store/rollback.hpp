@@ -1,7 +1,6 @@
 // broker/app/store/rollback.hpp
 //
-// A store is rolled back if it may lack writes that readers or other nodes have seen. A start must
-// then not reuse the numbers of those writes. These files in the data directory reveal it:
+// These files in the data directory reveal that its store is rolled back; see decide_start().
 //
 //   rolled_back  Made by a restore, before a log's torn tail is cut off, before a corrupt store is
 //                set aside, or by an operator who has copied a directory back.
@@ -10,28 +9,24 @@
 //                If it names an earlier boot, the machine stopped before narud did.
 //   deferred     Exists from the first deferred write to a stream or a state until a clean stop.
 //
+// The file hold_commands does for a disk snapshot what --hold-commands does for a restore.
+//
 // File IO, on the thread that starts or stops the node. The commit thread calls mark_deferred().
 #pragma once
 
-#include <cstdint>
 #include <string>
 
-#include "storage/base/clock.hpp"
+#include "broker/start/start_decision.hpp"
 #include "storage/base/result.hpp"
 #include "storage/kv/kv_store.hpp"
 
 namespace naru::broker {
 
-enum class Rollback : std::uint8_t {
-  none,
-  unsynced_writes,  // The start count survived, since it is always synced.
-  anything,
-};
-
 // Returns the kernel's id of this boot, or an empty string.
 std::string boot_id();
 
-Rollback find_rollback(const std::string& data_directory);
+// Sets the marks that are files.
+StoreMarks find_marks(const std::string& data_directory);
 // Returns true if the file unsynced names an earlier boot.
 bool has_unsynced_writes(const std::string& data_directory);
 
@@ -45,8 +40,10 @@ Result<void> mark_deferred(const std::string& data_directory);
 Result<void> mark_founder(const std::string& data_directory);
 bool is_founder(const std::string& data_directory);
 
-// Returns the start count to continue with. The store was last written `age` ago.
-std::uint32_t incarnation_after_rollback(std::uint32_t incarnation, WallMillis age);
+// Returns the path of the file hold_commands, or an empty string if it does not exist.
+std::string find_hold_request(const std::string& data_directory);
+// Call when the start's first rows are synced.
+void remove_hold_request(const std::string& data_directory);
 
 // Call when the start's first rows are synced. Replaces the files with those of this run.
 Result<void> mark_running(const std::string& data_directory, storage::Durability durability);

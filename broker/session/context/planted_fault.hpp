@@ -37,6 +37,9 @@ enum class PlantedFault : std::uint8_t {
   estimate_sizes,      // The size limit counts an estimate for each record.
   spare_late_uploads,  // An erasure of a range omits the records that were received after it.
   keep_erased_state,   // An erasure of a range leaves its values in the device's state.
+  // Of a start.
+  reuse_lost_offsets,  // A restored store continues with its own stream offsets and sequences.
+  trust_slow_clock,    // A start does not doubt a clock that is behind the last run.
 
   // Of a node in a cluster.
   ack_spooled_early,      // A publish for a node that is away is acknowledged before it is on disk.
