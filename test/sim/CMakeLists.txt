@@ -47,6 +47,7 @@ add_library(naru_simulation STATIC
   sim_network.cpp
   sim_node.cpp
   sim_node_cluster.cpp
+  sim_node_start.cpp
   sim_peer_io.cpp
   simulation.cpp
   stream_check.cpp)

@@ -5,12 +5,10 @@
 #include "broker/session/context/bridge_lock_id.hpp"
 #include "broker/session/context/connection_id.hpp"
 #include "broker/session/front/front.hpp"
-#include "broker/session/leader/spool.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/check.hpp"
 #include "storage/base/tagged.hpp"
 #include "storage/tables/journal.hpp"
-#include "storage/tables/meta.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::test {
@@ -19,12 +17,6 @@ using namespace broker;  // NOLINT: the cores are the vocabulary of this file.
 
 namespace {
 constexpr WallMillis wall_base = 1'700'000'000'000;
-constexpr std::uint64_t node_id = 0x5eed;  // And the member number behind it.
-void skip_restored_offsets(storage::KvStore& disk, const RecoveryTarget& target, WallMillis now) {
-  storage::Batch rows;
-  skip_rolled_back_offsets(target, now, rows);
-  NARU_CHECK(disk.commit(rows, storage::Durability::synced).has_value());
-}
 
 // Returns true if a restarted node needs this journal entry to recognize one of those publishes.
 bool is_only_record_of(BytesView value, const std::set<MessageId>& publishes) {
@@ -68,104 +60,6 @@ WallMillis SimNode::system_wall(Instant local) const {
 void SimNode::trust_routes(Instant until) {
   const bool for_ever = until == Instant::never();
   routes_.set_good_until(for_ever ? until : options_.clock.local(until));
-}
-
-std::function<StoreMillis(WallMillis)> SimNode::store_time_of(Instant now) const {
-  return [ahead = wall(now) - own_store(now)](WallMillis at) { return at - ahead; };
-}
-
-void SimNode::recover_lanes(std::uint64_t node, Instant now) {
-  const auto leads = [this](LaneId lane) {
-    return options_.member == 0 || options_.file->leads(options_.member, lane);
-  };
-  RecoveryTarget target{
-      [&](LaneId lane) -> LaneState& { return home_of(lane).lane(lane); },
-      [&](BytesView topic, std::uint64_t version, storage::MessageRef message) {
-        home_of(cluster::lane_of(topic)).load_retained(topic, version, std::move(message));
-      },
-      routes_,
-      horizon_,
-      leads,
-      node,
-      [&](const Arrived& arrived) { home_of(arrived.lane).load(arrived); },
-      [&](MemberNumber away, std::uint64_t number, BytesView row) {
-        auto hop = read_spooled(row);
-        if (hop) home_of(lane_of_sender(*hop)).spool().load(away, number, std::move(*hop));
-        return hop.has_value();
-      }};
-  if (replication_) replication_->recovery().adapt(target);
-  const auto recovered = recover(rows(), target);
-  NARU_CHECK(recovered.has_value());
-  recovered_ = *recovered;
-  horizon_.begin();
-  if (replication_) {
-    storage::Batch first;
-    replication_->recovery().finish(recovered_, options_.is_restored, first);
-    replication_->recovery().date_streams(store_time_of(now));
-    NARU_CHECK(disk_.commit(first, storage::Durability::synced).has_value());
-    return;
-  }
-  if (options_.is_restored) skip_restored_offsets(rows(), target, wall(now));
-  storage::Horizon unused;
-  FilterIndex ignored;
-  for (LaneId lane = 0; lane < cluster::lane_count; ++lane) followers_.emplace_back(lane);
-  const RecoveryTarget copy{[&](LaneId lane) -> LaneState& { return followers_[lane]; },
-                            [](BytesView, std::uint64_t, const storage::MessageRef&) {}, ignored,
-                            unused, target.leads};
-  NARU_CHECK(recover(rows(), copy).has_value());
-  for (const auto& shard : shards_) {
-    shard->lanes().on_applied = [this](const storage::Record& record) { follow(record); };
-  }
-}
-
-void SimNode::start(Instant at) {
-  const Instant now = now_ = options_.clock.local(at);
-  const auto node = storage::begin_incarnation(disk_, node_id << 16 | options_.member);
-  NARU_CHECK(node.has_value());
-  NARU_CHECK(store_.erasures.load(disk_).has_value());
-  const std::size_t tail_bytes = options_.machine != nullptr ? options_.machine->tail_bytes : 0;
-  store_.layers = std::move(open_store_layers(disk_, tail_bytes, store_.erasures, {}).value());
-  storage::note_wall(store_.clock, own_store(now), wall(now));
-  if (options_.member != 0) start_peers();
-  for (std::size_t i = 0; i < options_.rules.size(); ++i) {
-    for (const Bytes& filter : options_.rules[i].from) {
-      routes_.add(filter, {i, 0, 0, Route::Kind::rule, 2});
-    }
-  }
-  for (std::uint16_t shard = 0; shard < options_.shards; ++shard) {
-    ShardSettings settings = options_.settings;
-    settings.queue_pages = &queue_pages_;
-    settings.node = node->node;
-    settings.incarnation = node->incarnation;
-    settings.shard = shard;
-    settings.shards = options_.shards;
-    if (options_.member != 0)
-      settings.cluster =
-          first_view(options_.file->directory, id_of(options_.member), options_.shards);
-    shards_.push_back(std::make_unique<ShardCore>(std::move(settings), routes_, gate_,
-                                                  options_.rules, rng_.fork()));
-    shards_.back()->encode_hops = options_.encode_hops;
-  }
-  if (options_.file != nullptr) set_terms();
-  if (options_.file != nullptr && options_.file->directory.is_replicated()) {
-    make_replication(node->incarnation);
-  }
-  recover_lanes(node->node, now);
-  const std::size_t sources = options_.shards + (options_.file != nullptr ? 1u : 0u);
-  committer_.emplace(disk_, recovered_.next_journal_number, sources, rng_.fork());
-  if (options_.machine != nullptr) committer_->write_through(*store_.layers.erasing, {});
-  if (replication_) {
-    store_.replica_rows =
-        std::make_unique<ReplicaReader>(disk_, replication_->recovery().context.tails);
-    store_.replica_reader = std::make_unique<ErasingStore>(*store_.replica_rows, store_.erasures);
-  }
-  if (options_.file != nullptr && !replication_) make_moves(node->node, node->incarnation);
-  for (const auto& shard : shards_) {
-    shard->begin_turn(now, own_store(now), wall(now));
-    shard->lanes().date_streams(store_time_of(now));
-    shard->start();
-  }
-  if (options_.member != 0) serve_peers();
 }
 
 // ---- sockets -----------------------------------------------------------------------------------
@@ -289,6 +183,7 @@ void SimNode::turn(std::uint16_t shard, Instant at) {
   ++counts_.turns;
   now_ = now;
   if (shard == 0 && peers_.io) run_cluster_thread();
+  if (peers_.clock) clocks_.missed = peers_.clock->missed();
   ShardCore& core = *shards_[shard];
   core.begin_turn(now, own_store(now), wall(now));
   take_mail(shard);

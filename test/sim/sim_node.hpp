@@ -20,8 +20,9 @@
 #include "broker/mqtt/routing/node_routes.hpp"
 #include "broker/session/state/recovery.hpp"
 #include "broker/shard/shard_core.hpp"
+#include "broker/start/boot_history.hpp"
+#include "broker/start/clock_keeper.hpp"
 #include "broker/start/store_layers.hpp"
-#include "storage/tables/clock_row.hpp"
 #include "storage/tables/horizon.hpp"
 #include "test/sim/link_ends.hpp"
 #include "test/sim/model_committer.hpp"
@@ -79,7 +80,16 @@ class SimNode final {
   broker::ErasureIndex& erasures() { return store_.erasures; }
   storage::PackingStore& rows() { return *store_.layers.rows; }  // As NodeStore::rows.
   // What the wall clock showed at which store time, as NodeStore::clock.
-  const storage::ClockRow& clock_row() const { return store_.clock; }
+  const storage::ClockRow& clock_row() const { return run_.clock; }
+
+  // ---- the clock; all but the first two need SimNodeOptions::machine ----
+  bool is_clock_synchronized() const;
+  bool is_clock_doubted() const;
+  void accept_clock() { clocks_.is_accepted = true; }  // The operator vouches for it.
+  void keep_clock(Instant at);                         // The clock's part of a housekeeper's round.
+  std::size_t held_commands() const { return clock_keeper_.held_commands(); }
+  const broker::BootHistory& boots() const { return boots_; }
+  void date_boot(WallMillis wall);  // A right clock shows at most `wall` now.
 
   // ---- other nodes ----
   static cluster::NodeId id_of(broker::MemberNumber member) { return SimPeerIo::id_of(member); }
@@ -148,15 +158,23 @@ class SimNode final {
     std::unique_ptr<broker::ClusterClock> clock;
   };
 
+  void decide(const storage::KvStore& look, bool is_replicated);
+  void create_shards();
+  bool leads(broker::LaneId lane) const;
+  void recover_lanes(const storage::KvStore& look);
+  void open_store();
+  void start_followers();
+  WallMillis begin_boot_history();
+  void start_shards();
   void start_peers();
   WallMillis wall(Instant local) const;
   WallMillis system_wall(Instant local) const;
   StoreMillis own_store(Instant local) const {
-    return store_now(local) + skipped() + (peers_.clock ? peers_.clock->missed() : 0);
+    return store_now(local) + skipped() - clocks_.lost +
+           (peers_.clock ? peers_.clock->missed() : 0);
   }
   StoreMillis skipped() const { return static_cast<StoreMillis>(options_.clock.skipped.count()); }
   broker::ClockReading read_clocks() const { return {now_, system_wall(now_), store_now(now_)}; }
-  std::function<StoreMillis(WallMillis)> store_time_of(Instant now) const;
   void follow(const storage::Record& record);
   void adopt(std::uint16_t shard, LinkId link, Bytes unread);
   void feed(std::uint16_t shard, broker::ConnectionId id, Socket& socket, BytesView fresh);
@@ -168,7 +186,6 @@ class SimNode final {
   void set_terms();
   void make_moves(std::uint64_t id, std::uint32_t incarnation);
   void make_replication(std::uint32_t incarnation);
-  void recover_lanes(std::uint64_t node, Instant now);
   void serve_peers();
   void run_cluster_thread();
   bool is_cluster_thread_idle() const;
@@ -182,8 +199,16 @@ class SimNode final {
     broker::StoreLayers layers;
     std::unique_ptr<storage::KvStore> replica_rows;
     std::unique_ptr<broker::ErasingStore> replica_reader;  // Of `replica_rows`.
-    storage::ClockRow clock;
   } store_;
+  broker::StartDecision run_;
+  broker::ClockKeeper clock_keeper_{run_.last_run, run_.clock};
+  broker::BootHistory boots_;
+  struct Clocks {
+    StoreMillis lost = 0;  // The downtime that store time lacks; 0 while clocks were synchronized.
+    std::atomic<StoreMillis> missed{0};  // A copy of the ClusterClock's, for the shards.
+    std::uint64_t rounds = 0;
+    bool is_accepted = false;
+  } clocks_;
   storage::Horizon horizon_;
   // Pages of three entries, of which some cannot be written.
   MemoryPages queue_pages_{3 * broker::QueueEntries::stored_entry_bytes, 7};

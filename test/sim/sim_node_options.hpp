@@ -31,17 +31,21 @@ struct SimClock {
 // What a machine keeps besides the store, from one run of its node to the next.
 struct SimMachine {
   std::size_t tail_bytes = 0;  // Of the PackingStore of a single node.
+  bool is_clock_synchronized = true;
+  StoreMillis booted_at = 0;  // By SimNode::store_now(). A power loss resets it; a start sets it.
+  Bytes boot_rows;            // Of the node's BootHistory.
 };
 
 struct SimNodeOptions {
-  // If it is set, the node commits through the layers of its store, as narud does. Its lanes then
-  // cannot survive a crash one by one.
+  // If it is set, the node commits through the layers of its store, and stores its time, as
+  // narud does. Its lanes then cannot survive a crash one by one, and have no followers.
   SimMachine* machine = nullptr;
   SimClock clock;
   broker::ShardSettings settings;  // node, incarnation, shard and shards are filled in.
   std::uint16_t shards = 2;
   bool encode_hops = false;
-  bool is_restored = false;  // The disk is a backup.
+  bool is_restored = false;     // The disk is a backup.
+  bool holds_commands = false;  // The file hold_commands exists.
   broker::RuleSet rules;
   // Lines of an ACL file, which a gateway needs. Ordinary topics stay open to every client.
   std::string acl;

@@ -10,7 +10,7 @@ void Server::start() {
   ++run_;
   node_ = std::make_unique<SimNode>(disk, options, rng_.fork());
   node_->start(world.now());
-  options.is_restored = false;
+  options.is_restored = options.holds_commands = false;
   api_ = std::make_unique<SimControl>(*this, rng_.fork());
   if (node_->recovered().unreadable != 0) world.fail(name + " cannot read some of its rows");
   if (node_->recovered().gaps != 0) world.fail(name + " lacks messages of its queues");
@@ -19,8 +19,9 @@ void Server::start() {
 
 void Server::stop(Stop how, Millis downtime) {
   down_until_ = world.wall() + static_cast<WallMillis>(downtime.count());
-  if (!node_) return;
   const bool is_power_loss = how == Stop::power_loss;
+  if (is_power_loss) machine.booted_at = 0;
+  if (!node_) return;
   world.trace(name, is_power_loss ? " loses power for " : " crashes for ", downtime.count(), " ms");
   world.count(is_power_loss ? "power losses" : "crashes");
   for (const auto& part : world.parts()) part->on_stop(*this);
@@ -83,6 +84,7 @@ void Server::step() {
   if (!is_running()) return;
   while (!hang_ups_.empty() && hang_ups_.begin()->first <= world.wall())
     node_->hang_up(hang_ups_.extract(hang_ups_.begin()).mapped());
+  if (world.is_round()) node_->keep_clock(world.now());
   for (std::uint16_t shard = 0; shard < node_->shards(); ++shard) {
     if (world.has_skipped() || rng_.chance(0.9)) node_->turn(shard, world.now());
   }

@@ -114,6 +114,10 @@ awaitable<void> SimControl::read(std::function<void(const storage::KvStore&)> f)
   f(node().reader());
 }
 
+void SimControl::accept_clock() { node().accept_clock(); }
+
+bool SimControl::has_synchronized_clock() const { return node().is_clock_synchronized(); }
+
 WallMillis SimControl::wall() const { return node().wall_time(now()); }
 
 StoreMillis SimControl::store_now() const { return node().store_time(now()); }

@@ -57,6 +57,8 @@ class SimControl final : public broker::Control,
   Awaitable<broker::StoreFacts> store_facts() override;
   Awaitable<Result<broker::BackupTold>> backup(std::string directory) override;
   Awaitable<broker::ReloadOutcome> reload() override;
+  void accept_clock() override;
+  bool has_synchronized_clock() const override;
   WallMillis wall() const override;
   StoreMillis store_now() const override;
   using broker::Control::replication;
