@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/api/call/member_names.hpp"
+#include "broker/api/call/node_health.hpp"
 #include "broker/api/call/replication_facts.hpp"
 #include "broker/app/node/certificate_status.hpp"
 #include "broker/app/node/damage_repair.hpp"
@@ -35,16 +36,6 @@ std::string clock_problem(const NodeClock& clock) {
          " the cluster's time, which this node uses instead; synchronize the clock";
 }
 
-std::string hold_problem(const NodeStatus& node) {
-  const std::size_t held = node.store.clock_keeper.held_commands();
-  if (held == 0) return {};
-  return std::to_string(held) + (held == 1 ? " command is held" : " commands are held") +
-         (node.clock.is_doubted() ? " because the system clock is not trusted since the start"
-                                  : " after a restore, a loss of data such as a forced removal, or "
-                                    "a start with a wrong clock") +
-         "; see naru held";
-}
-
 std::vector<std::string> definition_problems(const NodeStatus& node) {
   constexpr std::size_t shown_max = 10;
   const storage::Definitions all = node.reloader.definition_problems();
@@ -69,19 +60,7 @@ std::string disk_problem(const NodeStatus& node) {
   return node.resources.outlook().problem(is_covered);
 }
 
-std::vector<SinkFacts> gather_sinks(const NodeStatus& node) {
-  std::vector<SinkFacts> sinks = node.sinks.facts();
-  for (const StreamConfig& stream : node.rules.streams()) {
-    for (SinkFacts& sink : sinks) {
-      if (sink.stream != stream.name) continue;
-      sink.retention_in =
-          time_until_retention(sink, stream.retention, stream.retention_bytes, node.clock.wall());
-    }
-  }
-  return sinks;
-}
-
-std::vector<std::string> gather_own_problems(const NodeStatus& node, const NodeFacts& facts,
+std::vector<std::string> gather_own_problems(const NodeStatus& node,
                                              const CertificateStatus& certificates) {
   std::vector<std::string> problems = node.store.problems;
   const auto add = [&](std::vector<std::string> more) {
@@ -89,7 +68,8 @@ std::vector<std::string> gather_own_problems(const NodeStatus& node, const NodeF
       if (!each.empty()) problems.push_back(std::move(each));
     }
   };
-  add({stall_problem(node), clock_problem(node.clock), hold_problem(node)});
+  add({stall_problem(node), clock_problem(node.clock),
+       hold_problem(node.store.clock_keeper.held_commands(), node.clock.is_doubted())});
   add({damage_problem(node.config, node.store, node.membership), node.store.log_guard.problem()});
   add(definition_problems(node));
   add(node.rule_watch.problems());
@@ -108,10 +88,6 @@ std::vector<std::string> gather_own_problems(const NodeStatus& node, const NodeF
   add({DescriptorReserve::of_process().problem()});
   if (!node.membership.has_other_replicas()) add(describe_set_aside(node.store, false));
   add(certificates.problems);
-  for (const SinkFacts& each : facts.sinks) add({problem_of(each)});
-  for (const SourceFacts& each : facts.sources) add({problem_of(each)});
-  if (const auto status = node.membership.status())
-    add({link_problem(*status, node.membership.members())});
   return problems;
 }
 
@@ -121,24 +97,16 @@ bool awaits_member_names(const NodeStatus& node) {
          are_names_pending(node.membership.members(), node.clock.uptime());
 }
 
-std::vector<std::string> gather_problems(const NodeStatus& node, const NodeFacts& facts) {
-  std::vector<std::string> problems = facts.own_problems;
-  const auto status = node.membership.status();
-  std::ranges::move(member_problems(node.membership.members(), status && status->is_starting),
-                    std::back_inserter(problems));
-  if (status) {
-    std::ranges::move(replication_problems(*status, node.membership.members()),
-                      std::back_inserter(problems));
-    if (awaits_member_names(node))
-      problems.emplace_back(
-          "the names of the members are not recorded yet; this takes a few seconds");
+void add_pending_changes(const NodeStatus& node, std::vector<std::string>& problems) {
+  if (node.membership.replication && awaits_member_names(node)) {
+    problems.emplace_back(
+        "the names of the members are not recorded yet; this takes a few seconds");
   }
   if (problems.empty() && node.membership.format->facts().can_rise()) {
     problems.emplace_back(
         "the members have not agreed on a format version yet, so alerts and other features are "
         "off; this takes a few seconds");
   }
-  return problems;
 }
 
 std::vector<NodeFacts::Bridge> gather_bridges(const NodeStatus& node) {
@@ -222,7 +190,7 @@ NodeFacts NodeStatus::gather() const {
   facts.version = NARU_VERSION;
   facts.uptime_s = static_cast<std::uint64_t>(clock.uptime().count() / 1'000'000);
   facts.store_time = clock.store_now();
-  facts.sinks = gather_sinks(*this);
+  facts.sinks = sinks.facts();
   facts.sources = sources.facts();
   facts.bridges = gather_bridges(*this);
   for (const OpenListener& each : listeners)
@@ -241,8 +209,9 @@ NodeFacts NodeStatus::gather() const {
   facts.commits = {stats.commits, stats.units,        stats.bytes,
                    stats.failed,  stats.commit_times, stats.waits};
   facts.commits.stall = stall_problem(*this);
-  facts.own_problems = gather_own_problems(*this, facts, certificates);
-  facts.problems = gather_problems(*this, facts);
+  facts.own_problems = gather_own_problems(*this, certificates);
+  judge_health(facts, clock.wall(), membership.members(), membership.status());
+  add_pending_changes(*this, facts.problems);
   const std::size_t all_filters = routes.size();
   facts.subscriptions = all_filters - std::min(all_filters, rules.filters());
   facts.disk_percent = static_cast<unsigned>(resources.disk().percent());
