@@ -8,5 +8,6 @@
 namespace naru::test {
 
 std::unique_ptr<Part> make_machine_faults(World& world);
+std::unique_ptr<Part> make_status_check(World& world);
 
 }  // namespace naru::test

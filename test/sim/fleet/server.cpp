@@ -1,6 +1,7 @@
 // test/sim/fleet/server.cpp
 #include "test/sim/fleet/server.hpp"
 
+#include "broker/api/call/node_health.hpp"
 #include "test/sim/fleet/world.hpp"
 
 namespace naru::test {
@@ -66,7 +67,7 @@ void Server::end_faults() {
 
 bool Server::is_running() const { return node_ != nullptr && world.now() >= paused_until_; }
 
-broker::NodeFacts Server::facts() const {
+broker::NodeFacts Server::own_facts() const {
   broker::NodeFacts facts;
   facts.id = name;
   facts.store_time = api_->store_now();
@@ -75,7 +76,23 @@ broker::NodeFacts Server::facts() const {
     facts.streams.push_back(
         {each.name, static_cast<std::uint64_t>(each.retention / Seconds{1}), each.retention_bytes});
   }
+  if (is_disk_full_) facts.own_problems.emplace_back("the disk is full");
   for (const auto& part : world.parts()) part->add_facts(*this, facts);
+  return facts;
+}
+
+// Real nodes ask each other for their own problems every few seconds.
+broker::NodeFacts Server::facts() const {
+  std::vector<broker::MemberFacts> members = api_->members();
+  for (broker::MemberFacts& member : members) {
+    const Server& peer = world.server_of(member.number);
+    if (&peer == this || !member.linked || !peer.node_) continue;
+    broker::NodeFacts theirs = peer.own_facts();
+    broker::judge_health(theirs, peer.api_->wall(), {}, {});
+    member.details.problems = std::move(theirs.own_problems);
+  }
+  broker::NodeFacts facts = own_facts();
+  broker::judge_health(facts, api_->wall(), members, api_->replication());
   return facts;
 }
 

@@ -58,6 +58,7 @@ class Server {
 
  private:
   void start();
+  broker::NodeFacts own_facts() const;
 
   Rng rng_;
   std::unique_ptr<SimControl> api_;

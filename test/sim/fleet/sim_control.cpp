@@ -158,6 +158,7 @@ broker::MovingFacts SimControl::moving() const {
 }
 
 std::optional<broker::ReplicationStatus> SimControl::replication() const {
+  if (node().replication() == nullptr) return std::nullopt;
   return node().replication()->core().status();
 }
 

@@ -61,7 +61,8 @@ class SimControl final : public broker::Control,
   bool has_synchronized_clock() const override;
   WallMillis wall() const override;
   StoreMillis store_now() const override;
-  using broker::Control::replication;
+  // Returns nothing for a single node.
+  std::optional<broker::ReplicationStatus> replication() const override;
 
  private:
   using Finish = std::function<void(bool)>;
@@ -69,7 +70,6 @@ class SimControl final : public broker::Control,
   void move(std::vector<std::uint16_t> lanes, std::uint16_t to) override;
   void drain(bool begins) override;
   broker::MovingFacts moving() const override;
-  std::optional<broker::ReplicationStatus> replication() const override;
   Instant now() const override;
   Awaitable<void> sleep(Duration time) override;
 
