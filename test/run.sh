@@ -37,6 +37,8 @@ STAGES=(
   "cluster-simulator | the cores of several nodes, whose links break"
   "replica-simulator | replicated nodes, whose leaders change and whose disks are lost"
   "operator-simulator | lost majorities, cut links and wrong clocks, and an operator who follows advice"
+  "fleet-simulator   | weeks of a small fleet, from the car to the sink and back"
+  "fleet-years       | whole years of such a fleet"
   "planted-faults    | the checkers find each fault that is planted on purpose"
   "basic-system      | mosquitto's clients, commands, a cluster that loses a node, and Kafka"
   "system            | real clients against the real broker"
@@ -92,7 +94,7 @@ STAGES=(
 )
 
 SOURCE_CHECKS="tidy format lint dashboard site"
-SIMULATORS="simulator cluster-simulator replica-simulator operator-simulator"
+SIMULATORS="simulator cluster-simulator replica-simulator operator-simulator fleet-simulator"
 PRODUCT_TESTS="unit $SIMULATORS system browser kill-loop power-loop kafka"
 QUICK="$SOURCE_CHECKS build-release unit system"
 DEFAULT="build-basic unit $SIMULATORS basic-system kill-loop"
@@ -139,6 +141,7 @@ LONG=(
   "replica-seeds-4 | build-release replica-simulator:4/5"
   "replica-seeds-5 | build-release replica-simulator:5/5"
   "operator-seeds  | build-release operator-simulator"
+  "year            | build-release fleet-simulator fleet-years"
   "asan-unit       | build-asan unit-asan"
   "asan            | build-release build-asan system-asan floods-asan"
   "tsan            | build-release build-tsan unit-tsan system-tsan:1/2"

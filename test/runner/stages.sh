@@ -129,6 +129,9 @@ stage_simulator() { simulate "$(by_mode 50 10000)" "${1:-1}" "${2:-1}"; }
 stage_cluster_simulator() { simulate "$(by_mode 30 3000)" "${1:-1}" "${2:-1}" --cluster; }
 stage_replica_simulator() { simulate "$(by_mode 12 10000)" "${1:-1}" "${2:-1}" --replicated; }
 stage_operator_simulator() { simulate "$(by_mode 12 1200)" 1 1 --operator; }
+stage_fleet_simulator() { simulate "$(by_mode 150 5000)" 1 1 --fleet; }
+# Each core starts seeds for NARU_YEAR_MINUTES.
+stage_fleet_years() { simulate 2000 1 1 --fleet --days 365 --minutes "${NARU_YEAR_MINUTES:-60}"; }
 
 # A power loss must fall into the gap that the fault leaves, so the search takes up to 48 rounds.
 find_by_power_loss() {
