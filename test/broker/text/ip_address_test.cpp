@@ -45,4 +45,13 @@ TEST_CASE("The address of a connection is read without its port", "[ip_address]"
   CHECK_FALSE(IpAddress::of_peer("unix"));
 }
 
+TEST_CASE("A client is an IPv4 address or the /64 of an IPv6 address", "[ip_address]") {
+  const auto range_of = [](BytesView text) {
+    return IpRange::of_client(IpAddress::parse(text).value()).text();
+  };
+  CHECK(range_of("10.0.0.1") == "10.0.0.1");
+  CHECK(range_of("::ffff:10.0.0.1") == "10.0.0.1");
+  CHECK(range_of("2001:db8:1:2:3:4:5:6") == "2001:db8:1:2::/64");
+}
+
 }  // namespace naru::broker::ip_address_test

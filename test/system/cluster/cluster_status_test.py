@@ -93,7 +93,8 @@ def test_texts_name_a_member_that_the_api_gives_as_a_number(start_named, dial):
     assert f"{label} did not answer" in run_naru(first, "clients", "list").stderr
     assert f"{label} is unreachable" in run_naru(first, "rule", "disable", "telemetry").stderr
     moved = run_naru(first, "lanes", "move", lane, "--to", birch)
-    assert f"node {ash} (ash): {label} cannot be reached" in moved.stderr
+    assert re.search(rf"node {ash} \(ash\): node {cedar} \(cedar, \S+\) cannot be reached",
+                     moved.stderr)
     assert first.get("/v1/lanes/moves")["failure"] == f"node {cedar} cannot be reached"
     await_problem(first, "is dead")
     assert f"{label} was removed" in naru(first, "nodes", "delete", cedar)
@@ -103,11 +104,12 @@ def test_explain_names_the_member_that_has_not_answered_for_its_client():
     """A broker says this only between that member's failure and its detection."""
     sentences = ["The client is connected to node 3; only that node knows its subscriptions.",
                  "Its ACL patterns expand user to 'node 3'."]
-    answer = {"explain": sentences, "nodes": [{"number": 3, "address": "c:1", "name": "cedar"}]}
+    answer = {"explain": sentences, "node": 3, "subscriptions": None,
+              "nodes": [{"number": 3, "address": "c:1", "name": "cedar"}]}
     with contextlib.closing(ScriptedServer(lambda _: Response(body=answer))) as api:
         words = [naru_binary(), "--url", api.url, "clients", "explain", "car"]
-        assert subprocess.check_output(words, text=True).splitlines()[:2] == [
-            sentences[0].replace("node 3", "node 3 (cedar)"), sentences[1]]
+        lines = subprocess.check_output(words, text=True).splitlines()
+        assert (lines[:2], lines[-1]) == (sentences, "Its node, 3 (cedar), did not answer.")
         as_json = json.loads(subprocess.check_output([*words, "--json"]))
         assert as_json["explanation"][:2] == sentences
 

@@ -243,6 +243,18 @@ def test_a_health_check_is_no_failed_handshake(start_broker):
     assert broker.counter("failed_handshakes") == 0
 
 
+def test_a_reset_connection_is_not_read_on_a_plain_listener(start_broker):
+    """It has no address, so a ban of its address could not be applied."""
+    broker = start_broker()
+    broker.send_signal(signal.SIGSTOP)  # The reset arrives before the broker accepts.
+    with dial_from("127.0.0.1", broker.port) as early:
+        early.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        early.sendall(connect_packet("reset"))
+    broker.send_signal(signal.SIGCONT)
+    Client(broker.port).connect("car1")
+    assert (broker.counter("sockets"), broker.counter("packets_in")) == (2, 1)
+
+
 @pytest.fixture
 def authority(tmp_path):
     """Has the files of the guide's example for HAProxy, but for the CRL."""
