@@ -1,5 +1,6 @@
 """What `naru drain`, `naru status` and `naru nodes` say about drained members."""
 
+import concurrent.futures
 import contextlib
 import subprocess
 
@@ -12,13 +13,14 @@ from slow_disk import allow_slow_disks, delay_syncs
 from terminal_session import on_terminal
 
 TOGETHER = "must not be stopped at the same time"
+WHOLE_STOP = "ready for a stop of the whole cluster\n"
 
 
 @pytest.fixture
 def start_named(found):
-    def start(count):
+    def start(count, settings=""):
         names = [f"cluster_node_name n{n}" for n in range(1, count + 1)]
-        nodes = found(ReplicatedCluster(count, own_lines=names)).nodes
+        nodes = found(ReplicatedCluster(count, settings, own_lines=names)).nodes
         await_settled(nodes)
         return nodes
     return start
@@ -41,7 +43,7 @@ def draining(node):
 
 
 def test_two_drained_nodes_of_three_are_named_and_a_warning(start_named):
-    first, second, third = start_named(3)
+    first, second, third = start_named(3, "behaviour 0.4")
     label = f"node {number_of(first)} (n1)"
     assert run_naru(first, "drain").stderr == ""
     wait_until(lambda: f"drained {label}" in screen_of(third, "status"), 15, "the drained node")
@@ -62,6 +64,60 @@ def test_two_drained_nodes_of_three_are_named_and_a_warning(start_named):
 
     naru(second, "drain", "--undo")
     wait_until(lambda: not third.status()["warnings"], 30, "the end of the warning")
+
+
+def test_a_second_drain_of_three_waits_until_the_first_node_is_back(start_named):
+    first, second, _ = start_named(3)
+    label = f"node {number_of(first)} (n1, "
+    assert naru(first, "drain").endswith("safe to stop\n")
+    with draining(second) as output:
+        blocked = next(line for line in output if "0 lanes, 0 clients" in line)
+        assert f"blocked: {label}" in blocked and "--undo" in blocked and "--force" in blocked
+        assert not first.get("/v1/drain")["safe"] and not second.get("/v1/drain")["safe"]
+        assert first.terminate() == 0
+        assert any(f"start {label}" in line for line in output)
+        first.start()
+        assert output.read().endswith("safe to stop\n")
+
+
+def test_drains_that_begin_together_are_not_both_safe(start_named):
+    pair = start_named(3)[:2]
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        assert set(pool.map(lambda node: node.api("POST", "/v1/drain")[0], pair)) == {202}
+    were_safe = set()
+
+    def have_settled():
+        drains = [node.get("/v1/drain") for node in pair]
+        were_safe.update(place for place, drain in enumerate(drains) if drain["safe"])
+        return all(drain["lanes"] == 0 and drain["stop_conflicts"] for drain in drains)
+    wait_until(have_settled, 60, "both drains")
+    assert len(were_safe) < 2
+    naru(pair[0], "drain", "--undo")
+    assert naru(pair[1], "drain").endswith("safe to stop\n")
+
+
+@pytest.mark.parametrize("stops_each", [False, True])
+def test_a_forced_drain_prepares_a_stop_of_the_whole_cluster(start_named, dial, stops_each):
+    nodes = start_named(3)
+    for number, node in enumerate(nodes):
+        dial(node).connect(f"car{number}")
+    for node in nodes:
+        told = naru(node, "drain", "--force")
+        assert told.endswith(WHOLE_STOP) or (node is nodes[0] and told.endswith("safe to stop\n"))
+        assert node.get("/v1/drain")["connections"] == 0
+        if stops_each:
+            assert node.terminate() == 0
+
+
+def test_a_node_of_two_or_of_one_is_drained_only_by_force(start_named):
+    first, second, third = start_named(3)
+    naru(first, "cluster", "retire", number_of(third))
+    with draining(second) as output:
+        assert any("add a node" in line and "--force" in line for line in output)
+    assert naru(second, "drain", "--force").endswith(WHOLE_STOP)
+    naru(first, "cluster", "retire", number_of(second))
+    assert "no other node is available" in run_naru(first, "drain").stderr
+    assert naru(first, "drain", "--force").endswith(WHOLE_STOP)
 
 
 def test_two_drained_nodes_of_five_are_no_warning(start_named):

@@ -24,6 +24,11 @@ struct FiveMembers {
     status.groups.push_back({3, {1, 2, 3}, {1, 2, 3}, true});
   }
 
+  void drain_self() { status.is_draining = status.roles[0].is_draining = true; }
+  std::optional<StopObstacle> find_obstacle(Behaviour behaviour = Behaviour::release_0_5) const {
+    return find_stop_obstacle(status, members, 1, behaviour);
+  }
+
   std::vector<MemberFacts> members;
   ReplicationStatus status;
 };
@@ -48,6 +53,47 @@ TEST_CASE_METHOD(FiveMembers, "An unreachable voter is not a replica that catche
   CHECK(awaits_only_replicas(status, 1));
   status.reached = {1, 3, 4, 5};
   CHECK_FALSE(awaits_only_replicas(status, 1));
+}
+
+TEST_CASE_METHOD(FiveMembers, "Only a drained voter of the same group blocks a drain", "[api]") {
+  drain_self();
+  status.roles[3].is_draining = true;
+  CHECK_FALSE(find_obstacle());
+  status.roles[1].is_draining = true;
+  CHECK(list_stop_conflicts(status, members, 1) == Numbers{2});
+  CHECK_THAT(find_obstacle().value().explanation, Catch::StartsWith("node 2 "));
+  CHECK_FALSE(find_obstacle(Behaviour::release_0_4));
+  status.groups[0] = {3, {1, 2, 3, 4, 5}, {1, 2, 3, 4, 5}, true};
+  status.roles[3].is_draining = false;
+  CHECK_FALSE(find_obstacle());
+  status.reached = {1, 2, 3, 4};  // A drained and an unreachable voter count together.
+  CHECK(find_obstacle());
+}
+
+TEST_CASE_METHOD(FiveMembers, "A drain is not safe before the cluster log has it", "[api]") {
+  status.is_draining = true;
+  CHECK(find_obstacle().value().is_catching_up);
+  CHECK_FALSE(find_obstacle(Behaviour::release_0_4));
+  drain_self();
+  CHECK_FALSE(find_obstacle());
+}
+
+TEST_CASE_METHOD(FiveMembers, "A lost majority is explained by its cause", "[api]") {
+  drain_self();
+  status.reached = {1, 3, 4, 5};
+  CHECK(find_obstacle().value().failure == "1 lanes would lose their majority without this node");
+  CHECK_THAT(find_obstacle().value().explanation, Catch::Contains("start node 2 "));
+  status.groups[0] = {3, {1, 3}, {1, 3}, true};
+  CHECK_THAT(find_obstacle().value().explanation, Catch::Contains("add a node"));
+}
+
+TEST_CASE_METHOD(FiveMembers, "A lane is handed over only to an undrained replica", "[api]") {
+  status.may_lead = {2, 4};
+  CHECK_FALSE(can_hand_over_lane(status, 1));
+  status.groups[0].leader = 1;
+  CHECK(can_hand_over_lane(status, 1));
+  status.may_lead = {4};
+  CHECK_FALSE(can_hand_over_lane(status, 1));
 }
 
 }  // namespace naru::broker::drain_facts_test
