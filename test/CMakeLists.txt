@@ -5,7 +5,8 @@ endif()
 # A fleet for weeks, with the real routes of the API.
 file(GLOB FLEET_SOURCES CONFIGURE_DEPENDS sim/fleet/*.cpp)
 add_library(naru_fleet_simulation STATIC ${FLEET_SOURCES})
-target_link_libraries(naru_fleet_simulation PUBLIC naru_simulation broker_api)
+target_link_libraries(naru_fleet_simulation PUBLIC naru_simulation broker_api
+                      broker_shard_retention)
 precompiled_header(fleet ${ASIO_HEADERS} <nlohmann/json.hpp> <broker/shard/shard_core.hpp>)
 compile_cold(naru_fleet_simulation fleet)
 

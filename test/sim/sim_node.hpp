@@ -77,6 +77,7 @@ class SimNode final {
   const storage::KvStore& reader() const {
     return store_.replica_reader ? *store_.replica_reader : *store_.layers.erasing;
   }
+  const storage::Horizon& horizon() const { return horizon_; }
   broker::ErasureIndex& erasures() { return store_.erasures; }
   storage::PackingStore& rows() { return *store_.layers.rows; }  // As NodeStore::rows.
   // What the wall clock showed at which store time, as NodeStore::clock.
