@@ -54,6 +54,8 @@ class ClockKeeper {
   // Makes an idle node store its time when that is needed. If the wall clock was set since the
   // last round, it returns the step in seconds.
   std::optional<std::int64_t> store_clock(const Round& round, const Shards& shards);
+  // Makes the next store_clock() commit, even on an idle node. Any thread.
+  void request_commit() { is_time_needed_ = true; }
   // Stores the ClockTrustRow if it has changed. REQUIRES: the format has feature::cluster_time.
   void store_trust(const Round& round, bool peers_hold_commands,
                    std::vector<storage::ClockTrustRow::Peer> leads, const Shards& shards);
@@ -67,7 +69,7 @@ class ClockKeeper {
   std::atomic<std::size_t> held_commands_{0};
   std::atomic<StoreMillis> time_kept_{0};  // The time on disk; 0 makes the next commit add it.
   StoreMillis asked_at_ = 0;  // When the shards were last asked whether data waits for a deadline.
-  std::atomic<bool> is_time_needed_{false};      // Set by a shard; cleared by store_clock().
+  std::atomic<bool> is_time_needed_{false};      // Cleared by store_clock().
   std::optional<storage::ClockTrustRow> trust_;  // Empty while the row of the start is stored.
   bool has_ended_doubt_ = false, has_synchronized_ = false;  // Set by end_doubts(); never cleared.
 };

@@ -75,7 +75,7 @@ void Scrubber::scrub_and_log(std::uint64_t serial) {
     return schedule_.on_failed(clock_.now());
   }
   if (serial != 0) {
-    store_.time_write.is_needed = true;  // Causes a commit, which deletes the finished erasures.
+    store_.clock_keeper.request_commit();  // The commit deletes the finished erasures.
     log(Severity::notice, "store_scrubbed",
         {{"took_ms", std::chrono::duration_cast<Millis>(took).count()},
          {"more_pending", store_.erasures.index.pending() != 0 ? "true" : "false"}});
