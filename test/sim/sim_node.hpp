@@ -88,6 +88,7 @@ class SimNode final {
   bool is_clock_doubted() const;
   void accept_clock() { clocks_.is_accepted = true; }  // The operator vouches for it.
   void keep_clock(Instant at);                         // The clock's part of a housekeeper's round.
+  void request_commit() { clock_keeper_.request_commit(); }
   std::size_t held_commands() const { return clock_keeper_.held_commands(); }
   const broker::BootHistory& boots() const { return boots_; }
   void date_boot(WallMillis wall);  // A right clock shows at most `wall` now.

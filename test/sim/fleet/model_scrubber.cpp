@@ -1,8 +1,6 @@
 // test/sim/fleet/model_scrubber.cpp
 #include "test/sim/fleet/model_scrubber.hpp"
 
-#include "storage/tables/schema.hpp"
-
 namespace naru::test {
 
 // Every simulated member holds lanes, so none has the routine scrubs of a witness.
@@ -66,10 +64,7 @@ void ModelScrubber::end(const Result<void>& result) {
   world_.count("scrubs");
   progressed_at_ = ticked_at_;
   schedule_.on_scrubbed(calendar_time(), calendar_time() - rewrite_began_);
-  // The next commit deletes the finished erasures. narud causes one by storing its clock.
-  node_.post(0, [row = storage::encode_row(node_.clock_row())](broker::ShardCore& core) {
-    core.lanes().put_meta(storage::clock_key, row);
-  });
+  node_.request_commit();  // The commit deletes the finished erasures.
 }
 
 // The replicas wait a few seconds for a follower before they cut their logs.
