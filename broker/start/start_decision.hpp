@@ -70,7 +70,7 @@ struct LastRun {
   StoreMillis store_until = 0;   // The same in store time.
   StoreMillis resumes_at = 0;    // The store time at which this run starts.
   WallMillis downtime = 0;       // According to the system clock.
-  bool doubts_downtime = false;  // The system clock is not synchronized, so that does not count.
+  bool doubts_downtime = false;  // A clock may be wrong, so that time does not count.
   bool defers_downtime = false;  // It counts once a peer has checked the clock.
   ClockDoubt clock_doubt = ClockDoubt::none;
   storage::ClockTrustRow clock_trust;  // As the first rows leave it.
