@@ -57,7 +57,6 @@ void World::add_servers() {
     server.file.directory = directory;
     server.options.file = &server.file;
     server.options.member = number;
-    server.options.members = {1, 2, 3};
     server.options.settings.beat_ms = beat_ms;
     server.options.replication.settle_time = Seconds{2};
     if (rng_.chance(0.3)) server.options.replication.log_bytes = 20'000;  // Forces snapshots.
