@@ -321,6 +321,7 @@ void SimNode::step_committer(Instant now, Duration sync_time, Duration delay) {
   for (std::size_t shard = 0; shard < options_.shards; ++shard) {
     auto& box = boxes_[shard].outcomes;
     box.insert(box.end(), outcomes[shard].begin(), outcomes[shard].end());
+    if (on_commit && !outcomes[shard].empty()) on_commit();
   }
 }
 

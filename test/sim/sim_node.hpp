@@ -72,6 +72,8 @@ class SimNode final {
   void post(std::uint16_t shard, std::function<void(broker::ShardCore&)> work) {
     boxes_[shard].posted.push_back(std::move(work));
   }
+  // If it is set, it is called where narud wakes its sinks: after a commit, and for new leaders.
+  std::function<void()> on_commit;
   void skip(Millis time) { options_.clock.skipped += time; }  // See SimClock::skipped.
   // Returns the store as readers of streams must see it.
   const storage::KvStore& reader() const {

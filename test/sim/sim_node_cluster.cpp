@@ -54,7 +54,8 @@ void SimNode::make_replication(std::uint32_t incarnation) {
                           [this](std::vector<storage::CommitUnit> units, bool resumes) {
                             if (resumes) committer_->resume(options_.shards);
                             committer_->submit(options_.shards, std::move(units));
-                          }};
+                          },
+                          on_commit};
   options_.replication.raft.self = options_.member;
   options_.replication.queue_pages = &queue_pages_;
   options_.replication.planted = options_.settings.planted;

@@ -25,6 +25,7 @@ class SimReplicaIo final : public broker::ReplicationDriver {
     std::vector<SimMail>& boxes;
     std::function<Instant()> now;
     std::function<void(std::vector<storage::CommitUnit>, bool resumes)> submit;
+    const std::function<void()>& on_applied;  // May be empty.
   };
 
   SimReplicaIo(Node node, const broker::ReplicationSettings& settings, storage::Horizon& horizon,
@@ -71,6 +72,9 @@ class SimReplicaIo final : public broker::ReplicationDriver {
       for (std::size_t job = count; job != 0; --job) work(job - 1);
       post(then);
     });
+  }
+  void on_applied() override {
+    if (node_.on_applied) node_.on_applied();
   }
   void fail(const Error& error) override { check_failed(error.text.c_str(), __FILE__, __LINE__); }
 
