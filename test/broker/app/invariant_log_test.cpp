@@ -14,12 +14,12 @@ namespace naru::broker::invariant_log_test {
 TEST_CASE("narud logs a broken invariant once and goes on") {
   const std::filesystem::path file =
       std::filesystem::temp_directory_path() / ("naru-invariant-" + std::to_string(::getpid()));
-  REQUIRE(open_log({Severity::info, false, file.string()}));
+  REQUIRE(open_log({Severity::info, false, file.string()}).has_value());
   set_invariant_handler(log_broken_invariant);
   for (int metres = -3; metres < 3; ++metres) NARU_INVARIANT(metres >= 0);
   set_invariant_handler(nullptr);
   flush_log();
-  REQUIRE(open_log({}));
+  REQUIRE(open_log({}).has_value());
 
   std::vector<std::string> lines;
   std::ifstream text{file};
