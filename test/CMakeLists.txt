@@ -9,6 +9,9 @@ target_link_libraries(naru_fleet_simulation PUBLIC naru_simulation broker_api
                       broker_shard_retention)
 precompiled_header(fleet ${ASIO_HEADERS} <nlohmann/json.hpp> <broker/shard/shard_core.hpp>)
 compile_cold(naru_fleet_simulation fleet)
+compile_together(naru_fleet_simulation)
+set_target_properties(naru_fleet_simulation PROPERTIES UNITY_BUILD_BATCH_SIZE 12)
+limit_memory(naru_fleet_simulation)
 
 add_executable(naru_sim sim/sim_main.cpp)
 target_link_libraries(naru_sim PRIVATE naru_fleet_simulation)
