@@ -88,7 +88,11 @@ struct FleetPlant {
   broker::PlantedFault fault;
   std::string_view with, without = "cluster";
 };
-const std::vector<FleetPlant> fleet_plants{};
+const std::vector<FleetPlant> fleet_plants{
+    {"skip_sink_backlog", skip_sink_backlog, "sink target-outages crashes"},
+    {"ignore_target_position", ignore_target_position, "sink exactly-once flaky-target"},
+    {"skip_writer_fence", skip_writer_fence, "cluster sink exactly-once crashes", ""},
+};
 
 struct Arguments {
   std::uint64_t from = 1;

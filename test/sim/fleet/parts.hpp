@@ -8,6 +8,7 @@
 namespace naru::test {
 
 std::unique_ptr<Part> make_housekeeping(World& world);
+std::unique_ptr<Part> make_sink(World& world);
 std::unique_ptr<Part> make_machine_faults(World& world);
 std::unique_ptr<Part> make_status_check(World& world);
 
