@@ -87,8 +87,13 @@ struct FleetPlant {
   std::string_view name;
   broker::PlantedFault fault;
   std::string_view with, without = "cluster";
+  broker::PlantedBridgeFault in_bridge = broker::PlantedBridgeFault::none;
 };
 const std::vector<FleetPlant> fleet_plants{
+    {"bridge_ack_unanswered", none, "bridge bad-uplink garages", "cluster pi-queue-limit",
+     broker::PlantedBridgeFault::ack_unanswered},
+    {"bridge_hide_age", none, "bridge bridged-dates garages", "cluster",
+     broker::PlantedBridgeFault::hide_age},
     {"skip_sink_backlog", skip_sink_backlog, "sink target-outages crashes"},
     {"ignore_target_position", ignore_target_position, "sink exactly-once flaky-target"},
     {"skip_writer_fence", skip_writer_fence, "cluster sink exactly-once crashes", ""},
@@ -118,6 +123,7 @@ bool choose_plant(Arguments& arguments) {
   if (of_fleet != fleet_plants.end()) {
     arguments.is_fleet = true;
     arguments.sim.planted = of_fleet->fault;
+    arguments.sim.planted_in_bridge = of_fleet->in_bridge;
     arguments.sim.with = words_of(of_fleet->with);
     arguments.sim.without = words_of(of_fleet->without);
     return true;

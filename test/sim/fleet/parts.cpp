@@ -6,6 +6,7 @@ namespace naru::test {
 // A part sees what those before it have configured, and is checked after them.
 std::vector<std::unique_ptr<Part>> make_parts(World& world) {
   std::vector<std::unique_ptr<Part>> parts;
+  parts.push_back(make_bridged_pi(world));
   parts.push_back(make_housekeeping(world));
   parts.push_back(make_sink(world));
   parts.push_back(make_machine_faults(world));

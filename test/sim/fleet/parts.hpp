@@ -7,6 +7,7 @@
 
 namespace naru::test {
 
+std::unique_ptr<Part> make_bridged_pi(World& world);
 std::unique_ptr<Part> make_housekeeping(World& world);
 std::unique_ptr<Part> make_sink(World& world);
 std::unique_ptr<Part> make_machine_faults(World& world);
