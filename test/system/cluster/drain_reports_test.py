@@ -111,6 +111,7 @@ def test_a_forced_drain_prepares_a_stop_of_the_whole_cluster(start_named, dial, 
 
 def test_a_node_of_two_or_of_one_is_drained_only_by_force(start_named):
     first, second, third = start_named(3)
+    second.expected_to_run = third.expected_to_run = False
     naru(first, "cluster", "retire", number_of(third))
     with draining(second) as output:
         assert any("add a node" in line and "--force" in line for line in output)
