@@ -73,6 +73,12 @@ bool is_declined(const Connection& c, const mqtt::Ack& ack) {
   return state.window.offer(static_cast<Qos>(qos), view.topic.size() + view.payload.size());
 }
 
+// Returns 0 if the window is full. Runs for each delivery, so its helpers are inlined.
+[[gnu::flatten, gnu::noinline]] mqtt::PacketId try_offer(OutboundState& state, unsigned qos,
+                                                         const MessageView& view) {
+  return state.window.has_room() ? offer(state, qos, view) : mqtt::PacketId{0};
+}
+
 }  // namespace
 
 void Outbound::write(Connection& c, const MessageView& view, mqtt::PacketId id,
@@ -113,8 +119,9 @@ void Outbound::deliver(ConnectionId connection, const MessageView& view, Message
   }
   budget_.expect_acks(qos);  // One for QoS 1, two for QoS 2.
   OutboundState& state = c->outbound;
-  if (state.window.has_room() && state.waiting.empty() && !is_output_full(*c)) {
-    return write(*c, view, offer(state, qos, view), options, false, ids);
+  if (state.waiting.empty() && !is_output_full(*c)) {
+    if (const mqtt::PacketId id = try_offer(state, qos, view))
+      return write(*c, view, id, options, false, ids);
   }
   if (!kept) kept = storage::Message::make(view);
   enqueue(*c, kept, options, ids);

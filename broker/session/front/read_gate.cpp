@@ -86,7 +86,8 @@ bool ReadGate::is_open(const Connection& c) const {
   return c.inbound.acks.size() < pending_acks_max && (state.waits_on & context_.pressure) == 0;
 }
 
-bool ReadGate::may_read(Connection& c, BytesView input) {
+// Runs for each packet, so its helpers are inlined.
+[[gnu::flatten]] bool ReadGate::may_read(Connection& c, BytesView input) {
   c.reading.next_is_ack = begins_with_ack(input, c.outbound);
   return is_open(c);
 }
