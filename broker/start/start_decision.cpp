@@ -11,6 +11,8 @@
 namespace naru::broker {
 namespace {
 
+constexpr WallMillis clock_tolerance = 2'000;
+
 void judge_rollback(const StoreMarks& marks, LastRun& last) {
   // A disk that reports a sync too early can also tear writes that were acknowledged.
   const bool is_damaged = marks.has_torn_tail || marks.has_lost_writes;
@@ -31,6 +33,17 @@ std::uint32_t incarnation_after_rollback(std::uint32_t incarnation, WallMillis a
   return next < skipped_max ? static_cast<std::uint32_t>(next) : incarnation;
 }
 
+// Returns true if the last run's clock had fallen back, and was not synchronized when that run
+// ended. The difference to a right clock is then no downtime: after a boot in 1970, it is decades.
+bool ended_with_slow_clock(const StoredRuns& stored) {
+  if (stored.trust.expects_sync || stored.time.wall == 0 ||
+      !supports(stored.node.format_version(), feature::cluster_time))
+    return false;
+  return std::ranges::any_of(stored.clock.settings, [&stored](const auto& setting) {
+    return setting.wall + stored.time.store > stored.time.wall + setting.store + clock_tolerance;
+  });
+}
+
 void judge_downtime(const SystemClockState& clock, const StartOptions& options,
                     const StoredRuns& stored, LastRun& last) {
   const bool has_run = stored.time.wall != 0;
@@ -41,16 +54,15 @@ void judge_downtime(const SystemClockState& clock, const StartOptions& options,
   last.downtime = has_run ? clock.wall - std::min(last.until, clock.wall) : 0;
   last.defers_downtime = is_always && options.has_replicas && has_run && !clock.is_synchronized &&
                          supports(stored.node.format_version(), feature::cluster_time);
-  last.doubts_downtime = is_automatic && !clock.is_synchronized;
+  last.doubts_downtime = is_automatic && (!clock.is_synchronized || ended_with_slow_clock(stored));
   const bool counts =
-      (is_always && !last.defers_downtime) || (is_automatic && clock.is_synchronized);
+      (is_always && !last.defers_downtime) || (is_automatic && !last.doubts_downtime);
   last.resumes_at = storage::resume_store_time(stored.time, clock.wall, counts);
 }
 
-ClockDoubt judge_clock(WallMillis wall, const LastRun& last) {
-  constexpr WallMillis tolerance = 2'000;
-  if (!last.doubts_downtime) return ClockDoubt::none;
-  if (wall + tolerance < last.until) return ClockDoubt::is_behind;
+ClockDoubt judge_clock(const SystemClockState& clock, const LastRun& last) {
+  if (!last.doubts_downtime || clock.is_synchronized) return ClockDoubt::none;
+  if (clock.wall + clock_tolerance < last.until) return ClockDoubt::is_behind;
   return last.clock_trust.expects_sync ? ClockDoubt::lost_sync : ClockDoubt::none;
 }
 
@@ -72,7 +84,7 @@ Result<StoredRuns> read_stored_runs(const storage::KvStore& store, std::uint64_t
 
 StartDecision decide_start(const StoreMarks& marks, const SystemClockState& clock,
                            const StartOptions& options, StoredRuns stored) {
-  StartDecision start{stored.node, {}, std::move(stored.clock), {}};
+  StartDecision start{stored.node, {}, stored.clock, {}};
   const auto put = [&start](BytesView key, const auto& row) {
     start.first_rows.put(storage::Family::meta, key, storage::encode_row(row));
   };
@@ -91,7 +103,7 @@ StartDecision decide_start(const StoreMarks& marks, const SystemClockState& cloc
 
   last.clock_trust = std::move(stored.trust);
   if (options.planted != PlantedFault::trust_slow_clock)
-    last.clock_doubt = judge_clock(clock.wall, last);
+    last.clock_doubt = judge_clock(clock, last);
   if (last.doubts_clock() && supports(start.node.format_version(), feature::cluster_time)) {
     last.clock_trust.expects_sync = true;  // This run overwrites the time that proves it wrong.
     put(storage::clock_trust_key, last.clock_trust);
@@ -104,7 +116,7 @@ StartDecision decide_start(const StoreMarks& marks, const SystemClockState& cloc
   // A clock that may be wrong expires nothing.
   const bool may_be_wrong = last.doubts_clock() || last.doubts_downtime || last.defers_downtime;
   NARU_INVARIANT(!may_be_wrong || last.resumes_at == last.store_until);
-  NARU_INVARIANT(!may_be_wrong || !clock.is_synchronized);
+  NARU_INVARIANT(!last.doubts_clock() || !clock.is_synchronized);
   return start;
 }
 

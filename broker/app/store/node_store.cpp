@@ -222,7 +222,9 @@ std::size_t tail_bytes_of(const Config& config, FormatVersion version) {
 void log_clock_doubts(const LastRun& last) {
   if (last.doubts_downtime && last.downtime >= noted_downtime) {
     log(Severity::notice, "downtime_not_counted",
-        {{"by_clock_s", last.downtime / 1000}, {"reason", "the system clock is not synchronised"}});
+        {{"by_clock_s", last.downtime / 1000},
+         {"reason", is_clock_synchronised() ? "the clock of the last run was behind"
+                                            : "the system clock is not synchronised"}});
   }
   if (!last.doubts_clock()) return;
   log(Severity::warning, "clock_doubted",

@@ -123,6 +123,21 @@ def test_a_plausible_clock_or_a_written_option_holds_nothing(pi, join, option, s
     assert next_command(take_commands(join(pi.start(), V5, "car"))) == "c1"
 
 
+def test_a_run_whose_clock_had_fallen_back_makes_no_downtime(pi, join):
+    car = join(pi.start(), V5, "car", **keep(V5))
+    car.subscribe("news", 1)
+    car.disconnect()
+    expiring = {"message_expiry_interval": HOUR}
+    assert join(pi, V5, "desk").publish("news", "kept", 1, properties=expiring).code == 0
+    cut_power(pi)
+    pi.set_clock(-24 * HOUR)
+    pi.start()
+    let_pass(3)  # The node stores once a second whether it is synchronized.
+    pi.terminate()
+    pi.set_clock(0, has_ntp=True)
+    assert join(pi.start(), V5, "car", **keep(V5)).take().payload == b"kept"
+
+
 def test_a_restart_without_ntp_does_not_extend_a_command(pi):
     send_command(pi.start(), "car", "c1", expires_s=HOUR)
     pi.kill9()
