@@ -6,6 +6,7 @@
 #include "broker/config/builtin_streams.hpp"
 #include "broker/fleet/erasure/erasure_matcher.hpp"
 #include "broker/fleet/erasure/lane_erasures.hpp"
+#include "broker/mqtt/age_claim.hpp"
 #include "broker/net/http/reply.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "storage/tables/stream_scan.hpp"
@@ -42,7 +43,13 @@ struct StreamSearch {
       const bool is_report = row.key == scope.device && !message.topic.starts_with("$events/") &&
                              !quotes_state(message.topic) &&
                              !is_dead(static_cast<StreamNote>(row.note));
-      if (is_report) late_arrivals.insert(message.stamp.received_at);
+      if (is_report) {
+        const WallMillis arrival = message.stamp.received_at;
+        late_arrivals.insert(arrival);
+        // A rule without `time` dates the values by the gateway's time, if the report has one.
+        if (const WallMillis by_gateway = mqtt::gateway_time(message.properties, arrival))
+          late_arrivals.insert(by_gateway);
+      }
       ++added;
     };
     const auto reached = storage::scan_stream_step(store, {lane, stream, next}, end, visit);

@@ -64,6 +64,18 @@ def test_a_gap_after_the_range_still_gives_its_trip(node, join) -> None:
     assert [trip["distance_m"] for trip in trips(node)] == [2000]
 
 
+def test_a_late_report_with_an_age_leaves_the_state(start_broker, join) -> None:
+    node = start_broker(with_api(""), f"{DEFAULT_SECTIONS}\n{STATE_RULE}")
+    report = json.dumps({"measured_at": BEGIN, "speed": 60})
+    car = join(node, client_id="car")
+    car.publish("$gateway/car/clock", b"", 1, False, [("user_property", ("$t", "50000"))])
+    car.publish("vehicles/car/telemetry", report, 1, False, [("user_property", ("$t", "20000"))])
+    state = node.get("/v1/devices/car/state")
+    assert state["metadata"]["reported"]["speed"] < state["updated_at"]
+    assert erase(node, BEGIN - 1000, BEGIN + 1000)["records"] == 1
+    assert node.get("/v1/devices/car/state")["reported"] == {}
+
+
 def test_the_next_trip_loses_only_its_start(node, join) -> None:
     drive(join(node), (0, 0, 0), (60, 60, 1), (120, 0, 2), (180, 60, 3), (240, 0, 4))
     expected = [{**trips(node)[1], "start": None}]
