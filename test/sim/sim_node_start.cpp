@@ -51,8 +51,10 @@ void SimNode::create_shards() {
       routes_.add(filter, {i, 0, 0, Route::Kind::rule, 2});
     }
   }
+  const auto rules = std::make_shared<const RuleSet>(options_.rules);
   for (std::uint16_t shard = 0; shard < options_.shards; ++shard) {
     ShardSettings settings = options_.settings;
+    settings.rules.rules = rules;
     settings.queue_pages = &queue_pages_;
     describe_run(run_.node, run_.last_run, settings);
     settings.shard = shard;
