@@ -227,11 +227,12 @@ void SinkDriver::perform(const SinkCore::Bury& bury) {
   const auto stored =
       host_.store().get(storage::Family::stream,
                         storage::stream_key(place.lane, plan_.identity.stream, place.offset));
+  // Retention has deleted the record, so it cannot become a dead letter. The core counts it as lost
+  // once it is no longer in flight.
+  if (stored && !*stored) return core_.on_erased();
   storage::StreamRow row;
-  // Retention may have ended meanwhile.
-  if (!stored || !*stored || !storage::decode_row(**stored, row)) {
+  if (!stored || !storage::decode_row(**stored, row))
     return core_.on_buried(place, stored.has_value(), host_.now());
-  }
   host_.bury(plan_.identity, row, read_at, bury,
              [this, bury, key = row.key](SinkHost::Burial outcome) {
                loop_.post([this, bury, key, outcome] { on_burial(bury, key, outcome); });
