@@ -40,7 +40,8 @@ struct Shifter {
     if (row.will) message(row.will->message);
   }
   void row(OutboxRow& row) const { due(row.due_at); }
-  void row(CommandRow& row) const { due(row.expires_at); }
+  // A command's retention, and the time for its device's result, count from its expiry.
+  void row(CommandRow& row) const { past(row.expires_at); }
   void row(StreamRow& row) const { message(row.message); }
   void row(PaceRow& row) const {
     past(row.begun_at);
