@@ -651,9 +651,8 @@ void LaneCommands::erase_result(LaneState& lane, const CommandRow& row, UnitDraf
 
 void LaneCommands::note_late_result(LaneState& lane, const CommandRow& row, CommandState state,
                                     BytesView result, UnitDraft& unit) {
-  if (!was_withdrawn(row) || !has_ended(state) ||
-      row.steps[row.steps.size() - 2].state == CommandState::queued)
-    return;
+  // The step `sent` follows the sending, so a withdrawal or a crash can leave the row without it.
+  if (!was_withdrawn(row) || !has_ended(state)) return;
   if (!result.empty() && !check_room(lane, row.device, row.id, result).empty()) result = {};
   const bool is_repeat =
       late_result(ending_of(row).reported_at.value_or(0), state, result) == row.result;

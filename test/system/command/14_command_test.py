@@ -265,6 +265,16 @@ def test_a_cancellation_that_came_too_late_shows_the_outcome(own_broker, car):
     assert ended["result"].items() >= {"state": "succeeded", "result": "open"}.items()
 
 
+def test_a_cancelled_command_shows_the_outcome_without_the_state_sent(own_broker, join, version):
+    """A command leaves before `sent` is stored, so a cancellation or a crash can precede that."""
+    command = send(own_broker)
+    assert own_broker.api("DELETE", f"/v1/devices/{CAR}/commands/{command['id']}")[0] == 200
+    reply(join(own_broker, version, CAR), command, "succeeded", "open")
+    ended = fetch(own_broker, command)
+    assert [step["state"] for step in ended["states"]] == ["queued", "cancelled"]
+    assert ended["result"].items() >= {"state": "succeeded", "result": "open"}.items()
+
+
 def test_cancel_before_delivery(own_broker, car, dial, version):
     car.disconnect()
     command = send(own_broker)
