@@ -40,6 +40,8 @@ StoreMillis due_at(const CommandRow& row) {
 // effect of a wall clock that was set forward while the command was open.
 StoreMillis erase_at(const CommandRow& row, StoreMillis retention) {
   auto after_expiry = static_cast<std::int64_t>(row.steps.back().at - row.expires_wall);
+  // The clock was set back while the command was open, so the time of its end is unknown.
+  if (row.steps.back().at < row.steps.front().at) after_expiry = 0;
   // A campaign waits for its offline devices until the expiry, and needs all results then.
   if (is_campaign_command(row.id)) after_expiry = std::max<std::int64_t>(after_expiry, 0);
   const std::int64_t kept_after_expiry =

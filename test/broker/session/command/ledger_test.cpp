@@ -82,4 +82,12 @@ TEST_CASE("An ended command is erased after its retention, and not before its ex
   CHECK(erase_at(ended, 1'000) == 66'000 + report_time);
 }
 
+TEST_CASE("A command that ends after the clock was set back keeps its retention", "[ledger]") {
+  CommandRow ended = row("c", CommandState::queued, 1'000'000);
+  ended.expires_wall = 1'060'000;
+  ended.expires_at = 65'000;
+  ended.steps.push_back({CommandState::expired, 500});
+  CHECK(erase_at(ended, 100'000) == 165'000);
+}
+
 }  // namespace naru::broker::ledger_test
