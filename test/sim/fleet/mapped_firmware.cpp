@@ -1,0 +1,126 @@
+// test/sim/fleet/mapped_firmware.cpp
+//
+// A lamp behind a program such as Zigbee2MQTT, and the check of its presence: mappings.md, "Devices
+// behind another program". The lamp drops off its radio network now and then.
+#include <nlohmann/json.hpp>
+
+#include "broker/fleet/mapping/mapping.hpp"
+#include "broker/net/http/json_text.hpp"
+#include "test/sim/fleet/firmware.hpp"
+
+namespace naru::test {
+namespace {
+
+// The guide says "about a second". The broker asks the program's lane once in each second.
+constexpr WallMillis presence_delay_max = 4'000;
+
+class MappedFirmware final : public Firmware {
+ public:
+  MappedFirmware(CommandBook& book, CommandTarget& target, MqttClient& client)
+      : Firmware(book, target, client), topic_("zigbee/" + target.id) {
+    client.options.filters.push_back(topic_ + "/set");
+    client.on_message.emplace_back([this](const mqtt::Publish& message) {
+      if (SentCommand* const command = is_online_ ? receive(message.payload) : nullptr)
+        run(*command);
+    });
+    client.on_connected.emplace_back([this](bool /*has_session*/) { plan_look(); });
+    book_.after(0, [this] { change(); });
+  }
+
+  void step() override {
+    Firmware::step();
+    if (!is_online_) target_.unreachable_at = book_.world.wall();
+    if (!client_.is_connected()) changed_at_ = book_.world.wall();
+    if (book_.world.is_calm() && !is_online_) change();
+  }
+
+ private:
+  void change() {
+    World& world = book_.world;
+    if (world.is_calm() && is_online_) return;
+    is_online_ = !is_online_;
+    world.trace(target_.id, is_online_ ? " is online" : " is offline");
+    announced_at_ = no_event;
+    const auto on_answer = [this, change = ++changes_](bool is_accepted) {
+      if (!is_accepted || change != changes_) return;
+      announced_at_ = changed_at_ = book_.world.wall();
+      plan_look();
+    };
+    client_.publish({.topic = topic_ + "/availability",
+                     .payload = is_online_ ? "online" : R"({"state":"offline"})",
+                     .on_answer = on_answer});
+    book_.after(rng_.below(is_online_ ? 6 * day_ms : day_ms), [this] { change(); });
+  }
+
+  // The broker's timers run only in steps, so the world must have one in each second.
+  void plan_look() {
+    for (WallMillis time = 1'000; time <= presence_delay_max; time += 1'000)
+      book_.after(time, [] {});
+    book_.after(presence_delay_max + 1'000, [this] { look(); });
+  }
+
+  bool is_presence_due(WallMillis time) const {
+    return announced_at_ != no_event && !book_.is_undone({announced_at_, no_event}) &&
+           std::max(changed_at_, book_.troubled_at()) + presence_delay_max < time;
+  }
+
+  void look() {
+    World& world = book_.world;
+    if (!is_presence_due(world.wall())) return;
+    const auto check = [this, &world, asked_at = world.wall()](const Reply& reply) {
+      if (!is_presence_due(asked_at) || (reply.status != 200 && reply.status != 404)) return;
+      const auto body = broker::parse_json(reply.body).value_or(broker::Json::object());
+      world.count("presence checks of a mapped device");
+      if (body.value("connected", false) != is_online_)
+        world.fail(target_.id + (is_online_ ? " is online" : " is offline") + ": " + reply.body);
+    };
+    world.call("GET", "/v1/devices/" + target_.id, {}, check);
+  }
+
+  std::optional<MqttClient::Outgoing> make_reply(const SentCommand& command,
+                                                 CommandState state) const override {
+    if (state != CommandState::succeeded && state != CommandState::failed) return std::nullopt;
+    return MqttClient::Outgoing{topic_, R"({"of":")" + command.id + R"(","outcome":")" +
+                                            Bytes{broker::name(state)} + "\"}"};
+  }
+
+  const Bytes topic_;
+  bool is_online_ = false;
+  std::uint64_t changes_ = 0;
+  WallMillis announced_at_ = no_event;  // The PUBACK of the message about the last change.
+  WallMillis changed_at_ = 0;           // That time, or when the program last had no connection.
+};
+
+}  // namespace
+
+std::unique_ptr<Firmware> make_mapped_firmware(CommandBook& book) {
+  World& world = book.world;
+  const broker::MappingText text{
+      .name = "lamps",
+      .match = {"lamp*"},
+      .commands = {},
+      .topic = "zigbee/${device}/set",
+      .payload = "${command.id}",
+      .result = "zigbee/${device}",
+      .succeeded_when = "result.of = command.id and result.outcome = 'succeeded'",
+      .failed_when = "result.of = command.id and result.outcome = 'failed'",
+      .via = "zigbee",
+      .availability = "zigbee/${device}/availability"};
+  const auto mappings = std::make_shared<const broker::MappingSet>(
+      std::vector{broker::Mapping::compile(text).value()});
+  for (Server* const server : world.servers()) {
+    broker::FleetSettings& fleet = server->options.settings.fleet;
+    fleet.mappings = mappings;
+    fleet.result_topics =
+        std::make_shared<const std::vector<broker::ResultTopic>>(mappings->result_topics());
+  }
+  MqttClient& client = world.add_client({.id = text.via,
+                                         .is_persistent = world.rng_for(text.via).chance(0.5),
+                                         .wire = world.wire_quality(),
+                                         .user = text.via});
+  CommandTarget& target =
+      book.targets.emplace_back(CommandTarget{"lamp1", nullptr, CommandTarget::Route::mapping});
+  return std::make_unique<MappedFirmware>(book, target, client);
+}
+
+}  // namespace naru::test
