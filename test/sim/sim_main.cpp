@@ -97,6 +97,12 @@ const std::vector<FleetPlant> fleet_plants{
     {"skip_sink_backlog", skip_sink_backlog, "sink target-outages crashes"},
     {"ignore_target_position", ignore_target_position, "sink exactly-once flaky-target"},
     {"skip_writer_fence", skip_writer_fence, "cluster sink exactly-once crashes", ""},
+    {"ignore_guard_age", ignore_guard_age, "commands guards"},
+    {"ignore_hold", ignore_hold, "commands restore"},
+    {"keep_ended_queued", keep_ended_queued, "commands garages"},
+    {"copy_without_guard", copy_without_guard, "commands guards gateway"},
+    {"job_without_guard", job_without_guard, "commands guards jobs"},
+    {"ignore_late_reply", ignore_late_reply, "commands"},
 };
 
 struct Arguments {

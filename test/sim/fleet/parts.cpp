@@ -7,8 +7,10 @@ namespace naru::test {
 std::vector<std::unique_ptr<Part>> make_parts(World& world) {
   std::vector<std::unique_ptr<Part>> parts;
   parts.push_back(make_bridged_pi(world));
+  parts.push_back(make_gateway(world));
   parts.push_back(make_housekeeping(world));
   parts.push_back(make_sink(world));
+  parts.push_back(make_commands(world));
   parts.push_back(make_machine_faults(world));
   parts.push_back(make_status_check(world));
   std::erase(parts, nullptr);

@@ -8,6 +8,8 @@
 namespace naru::test {
 
 std::unique_ptr<Part> make_bridged_pi(World& world);
+std::unique_ptr<Part> make_commands(World& world);
+std::unique_ptr<Part> make_gateway(World& world);
 std::unique_ptr<Part> make_housekeeping(World& world);
 std::unique_ptr<Part> make_sink(World& world);
 std::unique_ptr<Part> make_machine_faults(World& world);
