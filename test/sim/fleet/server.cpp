@@ -110,7 +110,10 @@ void Server::step() {
 }
 
 bool Server::is_busy() const {
-  return node_ != nullptr && (!is_running() || !node_->idle() || api_->is_busy());
+  if (!node_) return false;
+  // A replica retries its write until the disk has room, which can take hours.
+  const bool waits_for_room = is_disk_full_ && node_->replication() != nullptr;
+  return !is_running() || (!node_->idle() && !waits_for_room) || api_->is_busy();
 }
 
 WallMillis Server::next_event() const {
