@@ -67,6 +67,13 @@ struct DataEvents {
     if (serial < found->second.size()) return found->second[serial];
     return {.measured_at = own.measured_at, .speed = own.speed};
   }
+  // Returns the time after which the fleet's broker receives no copy of the report, or no_event if
+  // that is not known. A Pi that has stored a report twice can send the second copy much later.
+  WallMillis stored_by(const Car& car, std::size_t serial) const {
+    const WallMillis answered_at = at_broker(car, serial).answered_at;
+    const bool has_copy = bridged.contains(car.id) && car.reports()[serial].attempts > 1;
+    return answered_at == 0 || has_copy ? no_event : answered_at;
+  }
 };
 
 // The answer to a request. Its status is 0 if the node stopped, or could not be reached.
