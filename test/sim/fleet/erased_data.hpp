@@ -1,0 +1,40 @@
+// test/sim/fleet/erased_data.hpp
+//
+// What a confirmed erasure has certainly removed, judged by what its car has done, and the places
+// in which to look for it.
+#pragma once
+
+#include "test/sim/fleet/stream_reading.hpp"
+
+namespace naru::test {
+
+struct ErasedData {
+  // Of the newest erasure. `asked_at` is the start of the request that was confirmed.
+  ErasedData(const DataEvents& events, WallMillis its_asked_at);
+
+  // Returns false once a backup from before its end was restored; see erasure.md.
+  bool is_in_force(const World& world) const;
+  // Returns true if the record was stored before the erasure, and is within its range.
+  bool covers(const ReadRecord& record) const;
+  // Returns true if the values of this report are erased too. The range can cover a record by its
+  // receipt, and leave its earlier values in the state and in events; see erasure-reference.md.
+  bool covers_values(std::size_t serial) const {
+    return serials.contains(serial) && erasure.car->reports()[serial].measured_at >= erasure.from;
+  }
+  // Returns true if these times overlap the range, as far as that has passed.
+  bool overlaps(WallMillis from, WallMillis to) const {
+    return from <= std::min(erasure.to, asked_at) && to >= erasure.from;
+  }
+
+  DataEvents::Erasure erasure;
+  WallMillis asked_at = 0;
+  std::set<std::size_t> serials;  // Of the reports that nothing may return any more.
+  // Set if a report from the range, or from before it, can have arrived after the erasure. The
+  // broker stores such a report, and derives events from it; see erasure.md.
+  bool may_have_late_upload = false;
+};
+
+// Returns where the server's disk has a value of these reports, or an empty string.
+std::string find_on_disk(const Server& server, const ErasedData& erased);
+
+}  // namespace naru::test
