@@ -90,6 +90,10 @@ struct FleetPlant {
   broker::PlantedBridgeFault in_bridge = broker::PlantedBridgeFault::none;
 };
 const std::vector<FleetPlant> fleet_plants{
+    {"halve_retention", halve_retention, "retention", "cluster size-limit"},
+    {"estimate_sizes", estimate_sizes, "retention size-limit"},
+    {"spare_late_uploads", spare_late_uploads, "erasure garages"},
+    {"keep_erased_state", keep_erased_state, "erasure"},
     {"bridge_ack_unanswered", none, "bridge bad-uplink garages", "cluster pi-queue-limit",
      broker::PlantedBridgeFault::ack_unanswered},
     {"bridge_hide_age", none, "bridge bridged-dates garages", "cluster",

@@ -9,6 +9,9 @@ std::vector<std::unique_ptr<Part>> make_parts(World& world) {
   parts.push_back(make_bridged_pi(world));
   parts.push_back(make_gateway(world));
   parts.push_back(make_housekeeping(world));
+  parts.push_back(make_retention_check(world));
+  parts.push_back(make_trips(world));
+  parts.push_back(make_erasure(world));
   parts.push_back(make_sink(world));
   parts.push_back(make_commands(world));
   parts.push_back(make_machine_faults(world));
