@@ -77,6 +77,8 @@ bool has_lasting_reply(const CommandBook& book, const SentCommand& command) {
   if (command.replied_at == no_event) return false;
   if (command.target.route != CommandTarget::Route::bridge)
     return !book.is_undone({command.receipts.front(), command.replied_at});
+  // A full queue on the Pi drops replies as it drops reports: limits.md.
+  if (book.world.has("pi-queue-limit")) return false;
   // What the centre rejects becomes a dead letter on the Pi: pi-in-a-car.md, "Reports".
   return !book.is_undone({command.receipts.front(), no_event}) && !book.world.has("full-disks");
 }
