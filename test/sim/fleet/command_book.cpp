@@ -51,6 +51,11 @@ WallMillis CommandBook::transit_max(const CommandTarget& target) const {
   return time;
 }
 
+WallMillis CommandBook::clock_lag() const {
+  const std::int64_t ahead = world.servers().front()->options.clock.wall_ahead;
+  return static_cast<WallMillis>(std::max<std::int64_t>(-ahead, 0));
+}
+
 bool CommandBook::is_undone(TimeSpan time) const {
   return std::ranges::any_of(world.events.restores, [time](const DataEvents::Restore& each) {
     return time.overlaps({each.backup_at, each.restored_at});

@@ -86,6 +86,8 @@ class CommandBook {
   // other fault of a machine was last in force.
   WallMillis stalled_at() const { return stalls_.empty() ? 0 : stalls_.back().to; }
   WallMillis troubled_at() const { return troubled_at_; }
+  // Returns how far the broker's clock is behind now.
+  WallMillis clock_lag() const;
   // Returns true if a restore has undone a part of this time.
   bool is_undone(TimeSpan time) const;
   // Returns true if an erasure of the command's car has begun, and did not end before the command.

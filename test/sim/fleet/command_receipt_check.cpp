@@ -12,13 +12,12 @@ constexpr WallMillis live_report_age_max = 1'000;  // gateways.md, "Reports that
 
 // Returns the latest time that the broker can give to a report that is fit for guards, or 0.
 // Without `time` in the rule, that is the report's arrival: command-reference.md, "Unfit values".
-WallMillis latest_time_of(const World& world, const CommandTarget& target, const Report& report) {
+WallMillis latest_time_of(const CommandBook& book, const CommandTarget& target,
+                          const Report& report) {
+  const World& world = book.world;
   if (report.attempts == 0) return 0;
-  if (world.has("measured-time")) {
-    // Ages go by the broker's clock (clocks.md), so a slow one makes a report look newer.
-    const std::int64_t ahead = world.servers().front()->options.clock.wall_ahead;
-    return report.measured_at + static_cast<WallMillis>(std::max<std::int64_t>(-ahead, 0));
-  }
+  // Ages go by the broker's clock (clocks.md), so a slow one makes a report look newer.
+  if (world.has("measured-time")) return report.measured_at + book.clock_lag();
   if (target.route == CommandTarget::Route::gateway &&
       report.first_sent_at >= report.measured_at + live_report_age_max)
     return 0;
@@ -35,7 +34,7 @@ WallMillis satisfied_since(const std::vector<Report>& reports, const SpeedGuard&
 
 // The guard was checked between `since` and now. Returns why no report can have proved it then, or
 // an empty string. A car reports each start and stop, so its reports have its whole true state.
-std::string find_guard_fault(const World& world, const SentCommand& command,
+std::string find_guard_fault(const CommandBook& book, const SentCommand& command,
                              const SpeedGuard& guard, WallMillis since) {
   const CommandTarget& target = command.target;
   const std::vector<Report>& reports = target.car->reports();
@@ -48,7 +47,7 @@ std::string find_guard_fault(const World& world, const SentCommand& command,
       if (report.answered_at == 0 || report.answered_at >= since) continue;
       return fault + " after report " + std::to_string(serial);
     }
-    const WallMillis time = latest_time_of(world, target, report);
+    const WallMillis time = latest_time_of(book, target, report);
     if (time == 0 || (guard.max_age_s != 0 && time + guard.max_age_s * 1'000 < since)) continue;
     if (guard.waits && time < target.connected_at) {
       fault = "no report of its present connection satisfies it";
@@ -62,16 +61,19 @@ std::string find_guard_fault(const World& world, const SentCommand& command,
   return fault;
 }
 
-// A job that its device has started keeps its document for a day: aws-reference.md, "Job states".
-WallMillis last_delivery_of(const SentCommand& command) {
-  if (command.target.route != CommandTarget::Route::jobs || command.expires_by == no_event)
-    return command.expires_by;
+// Returns the latest time at which the broker may send the command.
+WallMillis last_delivery_of(const CommandBook& book, const SentCommand& command) {
+  if (command.expires_by == no_event) return no_event;
   const TimeSpan open{command.posted_at, command.expires_by};
   const bool may_be_started =
       !command.replies.empty() ||
       std::ranges::any_of(command.target.start_requests,
                           [open](TimeSpan request) { return request.overlaps(open); });
-  return command.expires_by + (may_be_started ? day_ms : 0);
+  if (!may_be_started) return command.expires_by;
+  // A started job keeps its document for a day (aws-reference.md, "Job states"). A wrong clock
+  // holds no command on which its device works (clocks.md).
+  const bool is_job = command.target.route == CommandTarget::Route::jobs;
+  return command.expires_by + (is_job ? day_ms : 0) + book.clock_lag();
 }
 
 // A command from before a restore is either gone or held: backup.md.
@@ -93,7 +95,7 @@ void check_receipt(const CommandBook& book, const SentCommand& command) {
   const auto fail = [&](const std::string& why) { world.fail(command.name() + " arrives " + why); };
   if (command.ended_at < since)
     fail("although it had ended by " + world.time_text(command.ended_at));
-  if (last_delivery_of(command) < since)
+  if (last_delivery_of(book, command) < since)
     fail("although it expired at " + world.time_text(command.expires_by));
   if (is_held_by_restore(book, command, since)) fail("although nobody released it after a restore");
   if (target.route == Route::mapping && !command.receipts.empty() &&
@@ -101,7 +103,7 @@ void check_receipt(const CommandBook& book, const SentCommand& command) {
     fail("a second time through a mapping");
   // A job's guard is checked until the device's first report: aws-reference.md, "Job states".
   if (!command.guard || (target.route == Route::jobs && !command.replies.empty())) return;
-  const std::string fault = find_guard_fault(world, command, *command.guard, since);
+  const std::string fault = find_guard_fault(book, command, *command.guard, since);
   if (fault.empty()) return;
   fail("against its guard, at " + std::to_string(target.car->speed_at(world.wall())) +
        " km/h: " + fault);

@@ -13,9 +13,11 @@ Firmware::Firmware(CommandBook& book, CommandTarget& target, MqttClient& client)
       rng_(book.world.rng_for("firmware of " + target.id)) {}
 
 void Firmware::step() {
-  if (client_.is_connected()) return;
-  target_.unreachable_at = book_.world.wall();
-  if (client_.server() == nullptr) target_.connected_at = target_.unreachable_at;
+  const WallMillis now = book_.world.wall();
+  if (!client_.is_connected()) target_.unreachable_at = now;
+  if (client_.server() == nullptr) target_.connected_at = now;
+  // The broker dates a connection by its own clock: clocks.md.
+  target_.connected_at = std::min(target_.connected_at, now - book_.clock_lag());
 }
 
 SentCommand* Firmware::receive(BytesView id) {
