@@ -26,8 +26,8 @@ class ScriptedReplicas {
               .is_scripted = true,
               .planted = planted}) {
     pass(Seconds{4});
-    // With a small log, a follower that starts slowly needs snapshots.
-    for (int i = 0; i < 10 && !run_.missing_replicas().empty(); ++i) pass(Seconds{1});
+    // With a small log, a follower that links late needs a snapshot of most lanes, in tiny chunks.
+    for (int i = 0; i < 40 && !run_.missing_replicas().empty(); ++i) pass(Seconds{1});
     REQUIRE(run_.missing_replicas().empty());
   }
 
