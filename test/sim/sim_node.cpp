@@ -16,7 +16,8 @@ namespace naru::test {
 using namespace broker;  // NOLINT: the cores are the vocabulary of this file.
 
 namespace {
-constexpr WallMillis wall_base = 1'700'000'000'000;
+// In 2027. With a clock before 2026, a restored lane cannot derive its offsets from the time.
+constexpr WallMillis wall_base = 1'799'792'000'000;
 
 // Returns true if a restarted node needs this journal entry to recognize one of those publishes.
 bool is_only_record_of(BytesView value, const std::set<MessageId>& publishes) {

@@ -118,6 +118,8 @@ class SimNode final {
   const broker::NodeRoutes& routes() const { return routes_; }
   SimPeerIo::Mail take_mail() { return peers_.io->take_mail(); }
 
+  // A single node with a SimMachine ends in order, as after SIGTERM.
+  void stop(Instant at);
   // The process dies. by_lanes: every lane keeps a prefix of its own of what was under way.
   void crash(bool by_lanes);
   // The same by lanes. Returns the records that are on disk though nobody was told, in the order

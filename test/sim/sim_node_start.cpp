@@ -2,6 +2,9 @@
 //
 // Starts and stops a SimNode, and keeps its clock. The cores of broker/start make the decisions, in
 // the order in which Node and Housekeeper call them.
+#include <algorithm>
+
+#include "broker/session/front/front.hpp"
 #include "broker/start/lane_start.hpp"
 #include "storage/base/check.hpp"
 #include "storage/tables/schema.hpp"
@@ -32,7 +35,9 @@ void SimNode::start(Instant at) {
 
 void SimNode::decide(const storage::KvStore& look, bool is_replicated) {
   constexpr std::uint64_t node_id = 0x5eed;  // The member number follows it.
-  StoredRuns stored = read_stored_runs(look, node_id << 16 | options_.member).value();
+  const std::uint64_t replaced =
+      options_.machine != nullptr ? options_.machine->replaced_stores : 0;
+  StoredRuns stored = read_stored_runs(look, (node_id + replaced) << 16 | options_.member).value();
   const StoreMillis true_time = store_now(now_) + skipped();
   if (stored.time.wall == 0) stored.time.store = true_time;
   run_ = decide_start(
@@ -148,6 +153,29 @@ void SimNode::start_shards() {
       .held_commands = &clock_keeper_.held_commands(),
       .missed = &clocks_.missed};
   for (const auto& shard : shards_) start_shard(*shard, start, now_, own_store(now_), wall(now_));
+}
+
+// ---- the stop ----------------------------------------------------------------------------------
+
+void SimNode::stop(Instant at) {
+  constexpr std::int64_t turns_max = 100;
+  for (SimMail& box : boxes_) {
+    box.posted.emplace_back([](ShardCore& core) {
+      core.front().shut_down();
+      core.lanes().mark_streams();
+      core.lanes().save_sent();
+    });
+  }
+  // No time passes for the shards, and each sync of the disk has ended by the next turn.
+  for (std::int64_t turns = 1; turns <= turns_max && !idle(); ++turns) {
+    for (std::uint16_t shard = 0; shard < options_.shards; ++shard) turn(shard, at);
+    step_committer(at + Seconds{turns}, {});
+  }
+  const bool is_clean =
+      std::ranges::all_of(shards_, [](const auto& shard) { return shard->lanes().is_saved(); });
+  const storage::Batch last_rows =
+      clock_keeper_.rows_of_stop(run_.node.incarnation, is_clean, own_store(now_), wall(now_));
+  static_cast<void>(disk_.commit(last_rows, storage::Durability::synced));  // It may be full.
 }
 
 // ---- the clock ---------------------------------------------------------------------------------

@@ -1,7 +1,7 @@
 // test/sim/fleet/machine_faults.cpp
 //
-// Crashes, power losses, pauses and full disks of the fleet's broker. Their chances are per step,
-// so they fall into the moments in which something happens.
+// Stops, crashes, power losses, pauses and full disks of the fleet's broker. Their chances are per
+// step, so they fall into the moments in which something happens.
 #include "test/sim/fleet/parts.hpp"
 
 namespace naru::test {
@@ -22,7 +22,7 @@ class MachineFaults final : public Part {
     Server& server = world_.any_server(rng_);
     if (world_.is_calm() || !server.is_running()) return;
     if (rng_.chance(crash_)) {
-      server.stop(rng_.chance(0.5) ? Server::Stop::crash : Server::Stop::power_loss, some_time());
+      server.stop(some_stop(), some_time());
     } else if (rng_.chance(pause_)) {
       server.pause(Millis{rng_.below(8'000)});
     } else if (room_at_ == no_event && rng_.chance(full_)) {
@@ -34,6 +34,11 @@ class MachineFaults final : public Part {
   WallMillis next_event() const override { return room_at_; }
 
  private:
+  Server::Stop some_stop() {
+    if (!world_.is_cluster() && rng_.chance(0.2)) return Server::Stop::clean;
+    return rng_.chance(0.5) ? Server::Stop::crash : Server::Stop::power_loss;
+  }
+
   // Most faults end within seconds, and some wait for an operator.
   Millis some_time() { return Millis{rng_.below(rng_.chance(0.2) ? 12 * hour_ms : 8'000)}; }
 

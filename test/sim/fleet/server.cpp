@@ -23,8 +23,16 @@ void Server::stop(Stop how, Millis downtime) {
   const bool is_power_loss = how == Stop::power_loss;
   if (is_power_loss) machine.booted_at = 0;
   if (!node_) return;
-  world.trace(name, is_power_loss ? " loses power for " : " crashes for ", downtime.count(), " ms");
-  world.count(is_power_loss ? "power losses" : "crashes");
+  const char* const kind = is_power_loss        ? "power losses"
+                           : how == Stop::clean ? "stops"
+                                                : "crashes";
+  world.trace(name,
+              is_power_loss        ? " loses power"
+              : how == Stop::clean ? " stops"
+                                   : " crashes",
+              " for ", downtime.count(), " ms");
+  world.count(kind);
+  if (how == Stop::clean) node_->stop(world.now());
   for (const auto& part : world.parts()) part->on_stop(*this);
   node_->crash(false);
   is_power_loss ? disk.power_loss(rng_.below(disk.unsynced() + 1)) : disk.crash();
@@ -97,7 +105,7 @@ broker::NodeFacts Server::facts() const {
 }
 
 void Server::step() {
-  if (!node_ && world.wall() >= down_until_) start();
+  if (!node_ && !is_kept_down && world.wall() >= down_until_) start();
   if (!is_running()) return;
   while (!hang_ups_.empty() && hang_ups_.begin()->first <= world.wall())
     node_->hang_up(hang_ups_.extract(hang_ups_.begin()).mapped());
@@ -117,7 +125,7 @@ bool Server::is_busy() const {
 }
 
 WallMillis Server::next_event() const {
-  if (!node_) return down_until_;
+  if (!node_) return is_kept_down ? no_event : down_until_;
   return hang_ups_.empty() ? no_event : hang_ups_.begin()->first;
 }
 

@@ -16,7 +16,7 @@ class World;
 
 class Server {
  public:
-  enum class Stop : std::uint8_t { crash, power_loss };
+  enum class Stop : std::uint8_t { crash, power_loss, clean };  // Only a single node stops cleanly.
 
   Server(World& its_world, std::string its_name, Rng rng)
       : world(its_world), name(std::move(its_name)), rng_(rng) {}
@@ -48,7 +48,8 @@ class Server {
 
   World& world;
   const std::string name;
-  bool is_edge = false;  // It is not part of the fleet's broker, such as a Pi in a car.
+  bool is_edge = false;       // It is not part of the fleet's broker, such as a Pi in a car.
+  bool is_kept_down = false;  // Set while the operator does not let the node start again.
   storage::FaultKv disk;
   SimMachine machine;
   SimClusterFile file;
