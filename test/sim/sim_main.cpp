@@ -107,6 +107,8 @@ const std::vector<FleetPlant> fleet_plants{
     {"copy_without_guard", copy_without_guard, "commands guards gateway"},
     {"job_without_guard", job_without_guard, "commands guards jobs"},
     {"ignore_late_reply", ignore_late_reply, "commands"},
+    {"reuse_lost_offsets", reuse_lost_offsets, "restore"},
+    {"trust_slow_clock", trust_slow_clock, "wrong-clock", "cluster commands"},
 };
 
 struct Arguments {

@@ -14,6 +14,8 @@ std::vector<std::unique_ptr<Part>> make_parts(World& world) {
   parts.push_back(make_erasure(world));
   parts.push_back(make_sink(world));
   parts.push_back(make_commands(world));
+  parts.push_back(make_restores(world));
+  parts.push_back(make_wrong_clock(world));
   parts.push_back(make_machine_faults(world));
   parts.push_back(make_status_check(world));
   std::erase(parts, nullptr);

@@ -32,6 +32,8 @@ struct PagedRead : std::enable_shared_from_this<PagedRead> {
     ReadRecord record{json.at("key").get<Bytes>(), json.at("topic").get<Bytes>(),
                       json.value("payload", ""), json.at("sequence").get<std::uint64_t>(),
                       json.at("received_at").get<WallMillis>()};
+    json.at("lane").get_to(record.lane);
+    json.at("offset").get_to(record.offset);
     const std::optional<std::size_t> serial = Car::serial_of(record.payload);
     if (stream == telemetry_stream && serial) {
       record.car = world.find_car(record.key);

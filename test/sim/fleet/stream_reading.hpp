@@ -11,6 +11,8 @@ struct ReadRecord {
   Bytes key, topic, payload;
   std::uint64_t sequence = 0;
   WallMillis received_at = 0;
+  std::uint16_t lane = 0;
+  std::uint64_t offset = 0;
   // Set if the record is a car's report.
   const Car* car = nullptr;
   std::size_t serial = 0;
