@@ -165,12 +165,15 @@ class TripCheck final : public Part {
     world_.count("live drives checked");
     const std::uint64_t metres = car.odometer_at(end) - car.odometer_at(begin);
     const WallMillis delay_max = world_.has("measured-time") ? 0 : live_delay_max;
+    // While the world is busy, a car notices its stop only in the next step.
+    const WallMillis stopped_at =
+        std::ranges::lower_bound(car.reports(), end, {}, &Report::measured_at)->measured_at;
     std::size_t right = 0, wrong = 0;
     Bytes found;
     for (const RecordedTrip& trip : trips) {
       if (trip.ended_at <= begin || trip.started_at >= end) continue;
       const bool is_right = trip.started_at - begin <= delay_max &&
-                            trip.ended_at - end <= delay_max && trip.metres == metres;
+                            trip.ended_at - stopped_at <= delay_max && trip.metres == metres;
       ++(is_right ? right : wrong);
       found += ' ' + trip.text;
     }
