@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/fleet/lane/state_merge.hpp"
 #include "broker/rules/report_head.hpp"
 #include "broker/session/leader/device_event.hpp"
 #include "broker/session/leader/lane_clients.hpp"
@@ -264,6 +265,8 @@ void LanePresence::sweep(LaneState& lane) {
   UnitDraft unit{context_.units};
   for (const auto& [last_seen, device] : offline) {
     if (rows <= kept && last_seen + settings.device_retention > context_.wall) break;
+    // A clock that was not set has dated it, so its age is unknown. Only max_devices removes it.
+    if (rows <= kept && last_seen < year_2010 && context_.wall >= year_2010) continue;
     rows_.put(lane, {DeviceRowKind::presence, device}, {}, unit);
     for (const DeviceRowKind kind : {DeviceRowKind::lorawan, DeviceRowKind::served}) {
       if (rows_.latest(lane, {kind, device}) != nullptr) rows_.put(lane, {kind, device}, {}, unit);
