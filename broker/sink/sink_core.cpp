@@ -35,9 +35,11 @@ void SinkCore::enter(State state, Instant now) {
 void SinkCore::judge_claims(Instant now) {
   const Instant limit = claim_wait_->since + claim_stalled_after;
   if (now < limit) return wait_until(limit);
-  last_error_ = "cannot take over a lane from its previous producer";
-  if (!claim_wait_->failure.empty()) last_error_.append(": ").append(claim_wait_->failure);
-  claim_wait_->stall_reason = last_error_;
+  Bytes reason = "cannot take over a lane from its previous producer";
+  if (!claim_wait_->failure.empty()) reason.append(": ").append(claim_wait_->failure);
+  // Another cause of a stall, such as a full disk, can also be why the claim waits.
+  if (state_ != State::stalled || last_error_ == claim_wait_->stall_reason) last_error_ = reason;
+  claim_wait_->stall_reason = std::move(reason);
   enter(State::stalled, now);
 }
 
@@ -138,6 +140,11 @@ void SinkCore::on_claims_lost() {
   has_news_ = true;
 }
 
+void SinkCore::on_suspended(Duration time, Instant now) {
+  moved_at_ = std::min(moved_at_ + time, now);
+  if (claim_wait_) claim_wait_->since = std::min(claim_wait_->since + time, now);
+}
+
 void SinkCore::on_claim_failed(BytesView why) {
   if (claim_wait_) claim_wait_->failure = why;
 }
@@ -193,9 +200,13 @@ void SinkCore::on_looked(const std::vector<SinkLane>& lanes, Instant now) {
     return true;
   });
   const auto awaits_claim = [](const SinkLane& lane) { return lane.is_unclaimed && lane.end > 1; };
+  const auto is_newly_claimed = [this](const SinkLane& lane) {
+    return !lane.is_unclaimed && lane.end > 1 && lanes_.unclaimed.test(lane.lane);
+  };
   if (std::ranges::none_of(lanes, awaits_claim)) {
     claim_wait_.reset();
-  } else if (!claim_wait_) {
+  } else if (!claim_wait_ ||
+             (!claim_wait_->stall_reason && std::ranges::any_of(lanes, is_newly_claimed))) {
     claim_wait_ = ClaimWait{now};
   }
   lanes_.expired.reset();

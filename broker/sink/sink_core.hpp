@@ -87,7 +87,7 @@ class SinkCore {
   void on_collecting(Instant now) { moved_at_ = now; }
   // The sink's thread did not run for this long, as in a stopped process. That time does not count
   // against the target, whose response may be waiting to be read.
-  void on_suspended(Duration time, Instant now) { moved_at_ = std::min(moved_at_ + time, now); }
+  void on_suspended(Duration time, Instant now);
   // Returns true if the target should not wait for fuller batches.
   bool wants_flush() const;
   void set_paused(bool paused, Instant now);

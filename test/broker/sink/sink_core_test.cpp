@@ -349,6 +349,19 @@ TEST_CASE("An atomic sink repeats nothing when a lane returns without its last o
   CHECK(stage.committed[3] == 21);
 }
 
+TEST_CASE("a sink that claims one lane after another is not stalled", "[sink]") {
+  SinkStage stage;
+  for (LaneId lane = 1; lane <= 4; ++lane) {
+    stage.append(lane, 1);
+    stage.lanes.at(lane).is_unclaimed = true;
+    if (lane > 1) stage.lanes.at(lane - 1).is_unclaimed = false;
+    stage.core->on_news();
+    stage.run(Seconds{10});
+    CHECK(stage.core->state() == State::delivering);
+  }
+  CHECK(stage.received.size() == 3);
+}
+
 TEST_CASE("a sink is stalled while it cannot claim a lane", "[sink]") {
   SinkStage stage;
   stage.append(1, 3);
