@@ -15,6 +15,8 @@ TrustedSince GuardCheck::trusted_since(LaneState& lane, BytesView device,
   if (const auto connection = guard.waits ? presence_.describe(lane, device) : std::nullopt)
     trust.add(Distrust::connection, connection->connected_at);
   if (const auto lost_at = lane.loss(context_.wall)) trust.add(Distrust::loss, *lost_at);
+  if (const auto failed = failed_writes_.find(device); failed != failed_writes_.end())
+    trust.add(Distrust::loss, failed->second);
   trust.add(Distrust::clock, cut_off_of_clock(device, guard.max_age_s));
   return trust;
 }
@@ -71,6 +73,10 @@ void GuardCheck::doubt_times(WallMillis until) {
 
 void GuardCheck::trust_clock() {
   if (context_.wall > doubted_.until) doubted_ = {};
+}
+
+void GuardCheck::on_failed_write(BytesView device) {
+  if (states_.open(device).state.version != 0) failed_writes_[Bytes{device}] = context_.wall + 1;
 }
 
 void GuardCheck::on_state(BytesView device) {

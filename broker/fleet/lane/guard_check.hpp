@@ -34,6 +34,9 @@ class GuardCheck {
   void trust_clock();
   // Call when the device's state has changed.
   void on_state(BytesView device);
+  // Call when the store has refused a change of the device's state. It cannot store a mark on the
+  // older values either, so the loss is kept in memory.
+  void on_failed_write(BytesView device);
 
  private:
   struct DoubtedTimes {
@@ -50,6 +53,7 @@ class GuardCheck {
   const LaneTelemetry& telemetry_;
   const LanePresence& presence_;
   DoubtedTimes doubted_;
+  TextMap<WallMillis> failed_writes_;  // By device: the time just after the last one.
 };
 
 }  // namespace naru::broker

@@ -134,6 +134,10 @@ void LaneFleet::on_row_settled(LaneState& lane, DeviceRowName name, bool has_fai
     index_.note_change(lane.lane(), name.id, DeviceIndex::Group::offline);
   if (name.kind == DeviceRowKind::tags && !has_failed && context_.decides(lane.lane()))
     commands_.on_state(lane, name.id);
+  // A replicated lane's write fails when its leader changes, and is then sent to the next one.
+  const bool has_values =
+      name.kind == DeviceRowKind::state || name.kind == DeviceRowKind::unfit_values;
+  if (has_values && has_failed && !context_.units.is_replicated()) guards_.on_failed_write(name.id);
   if (name.kind != DeviceRowKind::state && name.kind != DeviceRowKind::shadow) return;
   replies_.settle(lane.lane(), name.owner(), has_failed);
   if (has_failed || !context_.decides(lane.lane())) return;

@@ -32,6 +32,7 @@ struct GuardBench : command_dialogue::Bench {
   void send(hop::StreamAppend append) {
     core.fleet().on(append);
     core.end_turn();
+    if (std::exchange(fails_next_write, false)) commit_once(Errc::no_space);
     commit();
   }
   void report(BytesView payload) {
@@ -54,6 +55,7 @@ struct GuardBench : command_dialogue::Bench {
   }
 
   WallMillis wall = first_report_at;
+  bool fails_next_write = false;
 };
 
 }  // namespace
@@ -63,6 +65,16 @@ TEST_CASE("without a cause, a guard trusts values of any time", "[session][guard
   CHECK(bench.trust(waiting).cause() == Distrust::none);
   CHECK(bench.trust(waiting).time() == 0);
   CHECK(bench.check(waiting).empty());
+}
+
+TEST_CASE("a report that the store refuses ends the trust in older values", "[session][guard]") {
+  GuardBench bench;
+  bench.fails_next_write = true;
+  bench.report(R"({"speed":97,"gear":"D"})");
+  bench.pass_second();
+  CHECK_THAT(bench.check(recent), StartsWith(after_loss));
+  bench.report(R"({"speed":0,"gear":"P"})");
+  CHECK(bench.check(recent).empty());
 }
 
 TEST_CASE("only a waiting guard distrusts values before the connection", "[session][guard]") {
