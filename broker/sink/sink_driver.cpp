@@ -85,6 +85,8 @@ void SinkDriver::set_paused(bool paused) {
 
 void SinkDriver::update_facts(SinkFacts& facts) const {
   facts.state = core_.state();
+  if (plan_.planted == SinkFault::hide_stall && facts.state == SinkCore::State::stalled)
+    facts.state = SinkCore::State::delivering;
   facts.last_error = core_.last_error();
   facts.lag = core_.lag();
   facts.counters = core_.counters();

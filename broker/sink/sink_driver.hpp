@@ -18,7 +18,7 @@
 namespace naru::broker {
 
 // The value of PlantedFault that this folder asks for. It lies below that enum's header.
-enum class SinkFault : std::uint8_t { none, ignore_target_position };
+enum class SinkFault : std::uint8_t { none, ignore_target_position, hide_stall };
 
 struct SinkPlan {
   SinkIdentity identity;

@@ -20,14 +20,16 @@ enum class PlantedFault : std::uint8_t {
   lend_twice,          // A group gives a message to one member, and to the next as well.
 
   // Of commands.
-  ignore_guard_age,    // A guard holds on values of any age.
-  ignore_hold,         // A command is delivered although a restore or a wrong clock holds it.
-  keep_ended_queued,   // A cancelled command stays in its session's queue as an ordinary message.
-  copy_without_guard,  // A gateway gets a command whose guard fails.
-  job_without_guard,   // A job is handed out although its guard fails.
-  ignore_late_reply,   // A device's final reply does not replace `expired`.
+  ignore_guard_age,     // A guard holds on values of any age.
+  ignore_hold,          // A command is delivered although a restore or a wrong clock holds it.
+  keep_ended_queued,    // A cancelled command stays in its session's queue as an ordinary message.
+  copy_without_guard,   // A gateway gets a command whose guard fails.
+  job_without_guard,    // A job is handed out although its guard fails.
+  ignore_late_reply,    // A device's final reply does not replace `expired`.
+  keep_ended_commands,  // The ledger keeps a command beyond its retention.
 
   // Of sinks.
+  hide_sink_stall,         // A stalled sink reports that it delivers.
   skip_sink_backlog,       // A sink that starts continues at the end of each lane.
   ignore_target_position,  // An exactly-once sink resends what its target says that it has.
   skip_writer_fence,       // A new leader's sink does not ask what the former writer has sent.

@@ -626,6 +626,7 @@ void LaneCommands::due(LaneState& lane, BytesView name) {
     if (due_at(*row) > context_.store_now) return follow(lane, *row);
     return step(lane, row->device, row->id, CommandState::expired, true);
   }
+  if (context_.settings.planted == PlantedFault::keep_ended_commands) return;
   // Due again, in case this record is not committed.
   context_.dues.set(DueKind::command, lane.lane(), name, context_.store_now + retry_after);
   if (latest_[lane.lane()].contains(name)) return;  // A late result is being committed.

@@ -106,6 +106,8 @@ class SinkPart final : public Part {
     if (rng_.chance(0.4)) plan.settings.records_max = 2 + rng_.below(20);
     if (world_.options().planted == broker::PlantedFault::ignore_target_position)
       plan.planted = broker::SinkFault::ignore_target_position;
+    if (world_.options().planted == broker::PlantedFault::hide_sink_stall)
+      plan.planted = broker::SinkFault::hide_stall;
     return {std::move(plan), rng_.chance(0.3),
             [this](Server& server, BytesView key) { check_.on_dead_letter(server, key); }};
   }

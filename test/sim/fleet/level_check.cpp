@@ -1,0 +1,103 @@
+// test/sim/fleet/level_check.cpp
+//
+// Memory, rows and timers return to their level. The fleet falls silent for longer than every
+// retention. What a node then has may depend on the number of its clients, but not on its past.
+#include "broker/session/front/front.hpp"
+#include "test/sim/fleet/heap_bytes.hpp"
+#include "test/sim/fleet/parts.hpp"
+
+namespace naru::test {
+namespace {
+
+constexpr WallMillis silence = 100 * day_ms, silence_step = 10 * day_ms;
+constexpr Seconds time_to_clean_up{2};         // After each step of the silence.
+constexpr std::size_t rows_per_device = 12;    // Such as its session, and the marks of its streams.
+constexpr std::int64_t spare_bytes = 1 << 20;  // Buffers that a shard keeps for reuse.
+
+class LevelCheck final : public Part {
+ public:
+  explicit LevelCheck(World& world) : world_(world) {}
+
+  bool is_busy() const override { return world_.now() < busy_until_; }
+
+  void check() override {
+    for (const auto& client : world_.clients()) client->set_network(false);
+    for (WallMillis passed = 0; passed < silence; passed += silence_step) {
+      if (!world_.run_for(Millis{silence_step}) || !let_run(time_to_clean_up)) return;
+    }
+    for (Server* const server : world_.servers()) {
+      check_timers(*server);
+      check_rows(*server);
+    }
+    check_memory(*world_.servers().front());
+  }
+
+ private:
+  bool let_run(Seconds time) {
+    busy_until_ = world_.now() + time;
+    return world_.run_for(time);
+  }
+
+  void check_timers(Server& server) {
+    std::size_t connections = 0;
+    for (std::uint16_t number = 0; number < server.node()->shards(); ++number) {
+      broker::ShardCore& shard = server.node()->shard(number);
+      connections += shard.front().connections().size();
+      if (!shard.lanes().context().dues.empty()) world_.fail(server.name + " still has a timer");
+      if (shard.lanes().waits_for_time()) world_.fail(server.name + " has data that can expire");
+    }
+    const std::size_t edges = world_.machines().size() - world_.servers().size();
+    if (connections > edges)
+      world_.fail(server.name + " still has " + std::to_string(connections) + " connections");
+  }
+
+  // Logs are cut by their size: those of Raft and of state changes, and a single node's blocks.
+  void check_rows(Server& server) {
+    using enum storage::Family;
+    const std::size_t devices = world_.clients().size() + world_.cars().size();
+    for (const storage::Family family :
+         {journal, session, cursor, inbound, retained, ledger, stream}) {
+      std::size_t rows = 0, change_bytes = 0;
+      for (auto row = server.disk.scan(family, {}, {}); row->valid(); row->next()) {
+        const bool is_change = family == session && row->key()[sizeof(cluster::LaneId)] == 'x';
+        is_change ? change_bytes += row->value().size() : ++rows;
+      }
+      world_.trace(server.name, " has ", rows, " rows in family ", static_cast<unsigned>(family));
+      const bool must_be_empty = family == journal || family == inbound || family == ledger;
+      if (rows > (must_be_empty ? 0 : devices * rows_per_device)) {
+        world_.fail(server.name + " still has " + std::to_string(rows) + " rows in family " +
+                    std::to_string(static_cast<unsigned>(family)));
+      }
+      if (change_bytes > world_.cars().size() * 2 * server.options.settings.state_log_bytes)
+        world_.fail(server.name + " has " + std::to_string(change_bytes) +
+                    " bytes of state changes");
+    }
+  }
+
+  // Returns the memory that the end of the node's process frees.
+  std::int64_t restart(Server& server) {
+    const std::int64_t before = heap_bytes();
+    server.stop(Server::Stop::crash, {});
+    return before - heap_bytes();
+  }
+
+  // The level is that of a new process on the same disk.
+  void check_memory(Server& server) {
+    const std::int64_t used = restart(server);
+    if (!let_run(Seconds{world_.is_cluster() ? 10 : 1})) return;
+    const std::int64_t level = restart(server);
+    world_.trace(server.name, " used ", used, " bytes, and a new process ", level);
+    if (used <= level + spare_bytes) return;
+    world_.fail(server.name + " used " + std::to_string(used) + " bytes, but a new process needs " +
+                std::to_string(level));
+  }
+
+  World& world_;
+  Instant busy_until_;
+};
+
+}  // namespace
+
+std::unique_ptr<Part> make_level_check(World& world) { return std::make_unique<LevelCheck>(world); }
+
+}  // namespace naru::test
