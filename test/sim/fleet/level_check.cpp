@@ -3,6 +3,8 @@
 // Memory, rows and timers return to their level. The fleet falls silent for longer than every
 // retention. What a node then has may depend on the number of its clients, but not on its past.
 #include "broker/session/front/front.hpp"
+#include "storage/base/byte_reader.hpp"
+#include "storage/tables/stream_packs.hpp"
 #include "test/sim/fleet/heap_bytes.hpp"
 #include "test/sim/fleet/parts.hpp"
 
@@ -13,6 +15,16 @@ constexpr WallMillis silence = 100 * day_ms, silence_step = 10 * day_ms;
 constexpr Seconds time_to_clean_up{2};         // After each step of the silence.
 constexpr std::size_t rows_per_device = 12;    // Such as its session, and the marks of its streams.
 constexpr std::int64_t spare_bytes = 1 << 20;  // Buffers that a shard keeps for reuse.
+
+// Returns true for a stream's marks, sizes and cursors, and for the mark of a past erasure. Any
+// lane can have those; see schema.hpp and erasure_rows.hpp.
+bool is_one_per_lane(BytesView key) {
+  ByteReader reader{key.substr(sizeof(cluster::LaneId))};
+  const std::size_t name_bytes = reader.u8();
+  const BytesView rest = reader.rest();
+  if (name_bytes == 0xff) return rest.find_first_not_of('\0') == BytesView::npos;
+  return name_bytes < rest.size() && BytesView{"monc"}.find(rest[name_bytes]) != BytesView::npos;
+}
 
 class LevelCheck final : public Part {
  public:
@@ -44,7 +56,11 @@ class LevelCheck final : public Part {
       broker::ShardCore& shard = server.node()->shard(number);
       connections += shard.front().connections().size();
       if (!shard.lanes().context().dues.empty()) world_.fail(server.name + " still has a timer");
-      if (shard.lanes().waits_for_time()) world_.fail(server.name + " has data that can expire");
+      shard.lanes().each_lane([&](const broker::LaneState& lane) {
+        for (const auto& [name, stream] : lane.streams()) {
+          if (stream.records() != 0) world_.fail(server.name + " still has records in " + name);
+        }
+      });
     }
     const std::size_t edges = world_.machines().size() - world_.servers().size();
     if (connections > edges)
@@ -59,8 +75,11 @@ class LevelCheck final : public Part {
          {journal, session, cursor, inbound, retained, ledger, stream}) {
       std::size_t rows = 0, change_bytes = 0;
       for (auto row = server.disk.scan(family, {}, {}); row->valid(); row->next()) {
-        const bool is_change = family == session && row->key()[sizeof(cluster::LaneId)] == 'x';
-        is_change ? change_bytes += row->value().size() : ++rows;
+        if (storage::is_state_changes_key(family, row->key())) {
+          change_bytes += row->value().size();
+        } else if (family != stream || !is_one_per_lane(row->key())) {
+          ++rows;
+        }
       }
       world_.trace(server.name, " has ", rows, " rows in family ", static_cast<unsigned>(family));
       const bool must_be_empty = family == journal || family == inbound || family == ledger;

@@ -27,11 +27,6 @@ class SinkPart final : public Part {
     if (world.chooses("sink-pauses", 0.3)) pause_at_ = world.wall() + rng_.below(7 * day_ms);
     kafka_.on_stored = [this](const KafkaExchange& write) { check_.on_stored(write); };
     kafka_.on_sent = [this](const KafkaExchange&) { has_written_ = true; };
-    for (Server* const server : world.servers()) {
-      auto& streams = server->streams;
-      if (std::ranges::count(streams, broker::dead_letter_stream, &broker::StreamConfig::name) == 0)
-        streams.push_back({Bytes{broker::dead_letter_stream}, Millis{2 * day_ms}, 0, 100'000, {}});
-    }
   }
 
   void on_start(Server& server) override {
