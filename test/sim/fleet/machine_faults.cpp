@@ -26,8 +26,8 @@ class MachineFaults final : public Part {
     } else if (rng_.chance(pause_)) {
       server.pause(Millis{rng_.below(8'000)});
     } else if (room_at_ == no_event && rng_.chance(full_)) {
-      server.fill_disk();
       room_at_ = world_.wall() + static_cast<WallMillis>(some_time().count());
+      server.fill_disk();
     }
   }
 
@@ -39,8 +39,14 @@ class MachineFaults final : public Part {
     return rng_.chance(0.5) ? Server::Stop::crash : Server::Stop::power_loss;
   }
 
-  // Most faults end within seconds, and some wait for an operator.
-  Millis some_time() { return Millis{rng_.below(rng_.chance(0.2) ? 12 * hour_ms : 8'000)}; }
+  // Most faults end within seconds, and some wait for an operator. A cluster without a majority is
+  // never idle, so a second fault is short.
+  Millis some_time() {
+    const bool is_second = std::ranges::any_of(world_.servers(), [](const Server* server) {
+      return server->node() == nullptr || server->is_disk_full();
+    });
+    return Millis{rng_.below(!is_second && rng_.chance(0.2) ? 12 * hour_ms : 8'000)};
+  }
 
   void make_room() {
     room_at_ = no_event;
