@@ -84,7 +84,7 @@ naru_library(replication/placement WITH broker_replication)
 precompiled_header(shard ${ASIO_HEADERS} <broker/shard/shard_core.hpp>)
 naru_library(shard)
 naru_library(shard/loop PCH shard)
-naru_library(start PCH shard)
+naru_library(start)
 naru_library(shard/retention PCH shard)
 
 naru_library(peers)
