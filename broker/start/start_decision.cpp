@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "broker/fleet/lane/state_merge.hpp"
 #include "broker/session/context/planted_fault.hpp"
 #include "storage/base/invariant.hpp"
 #include "storage/tables/schema.hpp"
@@ -35,7 +36,8 @@ std::uint32_t incarnation_after_rollback(std::uint32_t incarnation, WallMillis a
 
 // Returns true if the last run's clock had fallen back, and was not synchronized when that run
 // ended. The difference to a right clock is then no downtime: after a boot in 1970, it is decades.
-bool ended_with_slow_clock(const StoredRuns& stored) {
+bool ended_with_slow_clock(const StoredRuns& stored, WallMillis now) {
+  if (stored.time.wall != 0 && stored.time.wall < year_2010 && now >= year_2010) return true;
   if (stored.trust.expects_sync || stored.time.wall == 0 ||
       !supports(stored.node.format_version(), feature::cluster_time))
     return false;
@@ -54,7 +56,8 @@ void judge_downtime(const SystemClockState& clock, const StartOptions& options,
   last.downtime = has_run ? clock.wall - std::min(last.until, clock.wall) : 0;
   last.defers_downtime = is_always && options.has_replicas && has_run && !clock.is_synchronized &&
                          supports(stored.node.format_version(), feature::cluster_time);
-  last.doubts_downtime = is_automatic && (!clock.is_synchronized || ended_with_slow_clock(stored));
+  last.doubts_downtime =
+      is_automatic && (!clock.is_synchronized || ended_with_slow_clock(stored, clock.wall));
   const bool counts =
       (is_always && !last.defers_downtime) || (is_automatic && !last.doubts_downtime);
   last.resumes_at = storage::resume_store_time(stored.time, clock.wall, counts);

@@ -110,6 +110,14 @@ TEST_CASE("start: a doubt is stored only in a format that has its row") {
   CHECK(storage::read_clock_trust(store)->expects_sync == (runs.node.format == format_version_max));
 }
 
+TEST_CASE("start: the time since a run in 1970 is no downtime, even if it was the first") {
+  StoredRuns runs = seven_runs();
+  runs.time.wall = hour;
+  runs.clock.settings = {{stored - hour, 0}};
+  runs.trust.expects_sync = GENERATE(false, true);
+  CHECK(start_at(ended, true, runs).last_run.resumes_at == stored);
+}
+
 TEST_CASE("start: the time since a run whose clock had fallen back is no downtime") {
   StoredRuns runs = seven_runs();
   runs.clock.settings.push_back({stored - 1'000, 1'000});
