@@ -68,6 +68,7 @@ Bytes GuardCheck::check(LaneState& lane, BytesView device, const CommandGuard& g
 }
 
 void GuardCheck::doubt_times(WallMillis until) {
+  for (auto& [device, time] : failed_writes_) time = std::min(time, context_.wall);
   doubted_ = {context_.wall, std::max(until, doubted_.until)};
 }
 

@@ -88,7 +88,10 @@ void LaneFleet::on(hop::StreamAppend& append) {
 }
 
 bool LaneFleet::on_report(hop::StreamAppend& report, UnitDraft& unit) {
-  if (refuse_if_behind_failed(report)) return false;
+  if (refuse_if_behind_failed(report)) {
+    if (!context_.units.is_replicated()) guards_.on_failed_write(report.key);
+    return false;
+  }
   if (!states_.has_room(report.key)) {
     states_.refuse_for_full_disk(report);
     return false;
