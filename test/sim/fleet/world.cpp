@@ -13,7 +13,7 @@ namespace {
 // A node's output takes some steps to show in a client or a peer, so one idle step proves nothing.
 constexpr unsigned idle_steps_of_node = 3, idle_steps_of_cluster = 12;
 constexpr Millis after_skip{60};  // Longer than the time between two sweeps of a shard.
-constexpr Seconds busy_max{1'800};
+constexpr Seconds busy_outage_max{60}, busy_max{1'800};
 constexpr Millis settle_max{40 * day_ms};
 constexpr std::size_t failures_max = 5;
 
@@ -125,6 +125,10 @@ void World::pass_time(WallMillis limit) {
   }
   is_round_ = has_skipped_ || now_ >= next_round_;
   if (is_round_) next_round_ = now_ + Seconds{1};
+  if (!is_round_ || now_ - busy_since_ < busy_outage_max) return;
+  // A cluster can stay busy for as long as a member is missing, so the operator brings it back.
+  trace(busy, " is still busy");
+  if (is_cluster()) std::ranges::for_each(servers_, &Server::end_faults);
 }
 
 void World::step() {

@@ -90,12 +90,8 @@ class WrongClock final : public Part {
 
 }  // namespace
 
-// Together with `commands` it runs only on request, because that combination has two open faults.
-// A command that its device has accepted is not held, and is sent again after its true expiry. And
-// a mapped device that was last seen in 1970 is forgotten when NTP sets the clock.
 std::unique_ptr<Part> make_wrong_clock(World& world) {
-  const bool is_chosen =
-      !world.is_cluster() && world.chooses("wrong-clock", world.has("commands") ? 0 : 0.5);
+  const bool is_chosen = !world.is_cluster() && world.chooses("wrong-clock", 0.3);
   return is_chosen ? std::make_unique<WrongClock>(world) : nullptr;
 }
 
