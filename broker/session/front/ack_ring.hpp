@@ -20,7 +20,7 @@ namespace naru::broker {
 enum class AckText : std::uint8_t {
   of_code,
   delayed_topic,
-  brokers_own,
+  reserved_topic,
   unreleased,
   not_stored,
   too_large,

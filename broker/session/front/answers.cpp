@@ -36,7 +36,7 @@ BytesView text_of(const AckRing::Entry& ack) {
   switch (ack.text) {
     case AckText::of_code: break;
     case AckText::delayed_topic: return no_delayed_topic;
-    case AckText::brokers_own: return brokers_own;
+    case AckText::reserved_topic: return brokers_own;
     case AckText::unreleased: return why_of(Denial::Kind::unreleased);
     case AckText::not_stored: return not_stored;
     case AckText::too_large: return payload_too_large;

@@ -196,7 +196,7 @@ void Inbound::accept(Connection& c, const mqtt::Publish& p, std::uint32_t delay_
     const bool is_bridged_command = c.peer.own_bridge && delay_s == 0 && !p.topic.starts_with('$');
     context_.report_denial(c, Denial::Kind::publish, p.topic,
                            is_bridged_command ? bridged_command : brokers_own);
-    return discard(c, p, ReasonCode::not_authorized, AckText::brokers_own);
+    return discard(c, p, ReasonCode::not_authorized, AckText::reserved_topic);
   }
   // A held client gets no PUBREC, so it would never release its reply.
   const bool is_never_released = c.reading.is_held && p.qos == Qos::exactly_once;
