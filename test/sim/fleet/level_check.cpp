@@ -15,6 +15,7 @@ constexpr WallMillis silence = 100 * day_ms, silence_step = 10 * day_ms;
 constexpr Seconds time_to_clean_up{2};         // After each step of the silence.
 constexpr std::size_t rows_per_device = 12;    // Such as its session, and the marks of its streams.
 constexpr std::int64_t spare_bytes = 1 << 20;  // Buffers that a shard keeps for reuse.
+constexpr std::int64_t spare_bytes_per_group = 8 << 10;  // Those of a Raft group.
 
 // Returns true for a stream's marks, sizes and cursors, and for the mark of a past erasure. Any
 // lane can have those; see schema.hpp and erasure_rows.hpp.
@@ -106,7 +107,8 @@ class LevelCheck final : public Part {
     if (!let_run(Seconds{world_.is_cluster() ? 10 : 1})) return;
     const std::int64_t level = restart(server);
     world_.trace(server.name, " used ", used, " bytes, and a new process ", level);
-    if (used <= level + spare_bytes) return;
+    const std::int64_t groups = world_.is_cluster() ? cluster::group_count : 0;
+    if (used <= level + spare_bytes + groups * spare_bytes_per_group) return;
     world_.fail(server.name + " used " + std::to_string(used) + " bytes, but a new process needs " +
                 std::to_string(level));
   }

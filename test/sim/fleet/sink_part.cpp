@@ -35,7 +35,8 @@ class SinkPart final : public Part {
   void on_stop(Server& server) override { sinks_.erase(server.name); }
 
   void step() override {
-    if (world_.wall() >= outage_at_) switch_outage();
+    const bool is_cut_short = kafka_.outage != ModelKafka::Outage::none && world_.ends_outages();
+    if (world_.wall() >= outage_at_ || is_cut_short) switch_outage();
     if (world_.wall() >= pause_at_) switch_pause();
     kafka_.step();
     for (Server* const server : world_.servers()) {

@@ -125,10 +125,13 @@ void World::pass_time(WallMillis limit) {
   }
   is_round_ = has_skipped_ || now_ >= next_round_;
   if (is_round_) next_round_ = now_ + Seconds{1};
-  if (!is_round_ || now_ - busy_since_ < busy_outage_max) return;
-  // A cluster can stay busy for as long as a member is missing, so the operator brings it back.
+  if (!ends_outages()) return;
   trace(busy, " is still busy");
-  if (is_cluster()) std::ranges::for_each(servers_, &Server::end_faults);
+  std::ranges::for_each(servers_, &Server::end_faults);
+}
+
+bool World::ends_outages() const {
+  return is_cluster() && is_round_ && now_ - busy_since_ >= busy_outage_max;
 }
 
 void World::step() {

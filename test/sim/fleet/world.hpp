@@ -102,6 +102,9 @@ class World {
   bool has_skipped() const { return has_skipped_; }  // Just before this step.
   // True in one step of each second, and after a skip: a node's housekeeper has a round.
   bool is_round() const { return is_round_; }
+  // True once a cluster has been busy for a minute. It can stay so for as long as it lacks a member
+  // or a sink's target, and days would take too many steps. So those outages end then.
+  bool ends_outages() const;
   // For Part::check(). Each returns false if the run has failed.
   bool run_for(Millis time);
   bool run_until(const std::function<bool()>& is_done, Millis limit);
