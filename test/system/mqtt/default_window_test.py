@@ -5,7 +5,7 @@ import signal
 
 import pytest
 from mosquitto_server import Mosquitto
-from narud_server import Server, wait_until
+from narud_server import Server, freeze, wait_until
 from paho.mqtt.packettypes import PacketTypes
 from paho.mqtt.properties import Properties
 from raw_mqtt import V5, V311, Kind, keep
@@ -63,7 +63,7 @@ def test_a_stalled_mosquitto_bridge_gets_every_qos_2_message(start_broker, join,
         wait_until(lambda: (centre.session("site") or {}).get("subscriptions"), 30)
         reader, writer = join(site, V311), join(centre)
         reader.subscribe("down/#", 0)
-        site.send_signal(signal.SIGSTOP)
+        freeze(site.process.pid)
         try:
             for number in range(100):
                 writer.publish("down/order", str(number), 2)
