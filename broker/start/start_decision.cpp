@@ -107,9 +107,15 @@ StartDecision decide_start(const StoreMarks& marks, const SystemClockState& cloc
   last.clock_trust = std::move(stored.trust);
   if (options.planted != PlantedFault::trust_slow_clock)
     last.clock_doubt = judge_clock(clock, last);
-  if (last.doubts_clock() && supports(start.node.format_version(), feature::cluster_time)) {
-    last.clock_trust.expects_sync = true;  // This run overwrites the time that proves it wrong.
+  // The next start must know both, however soon this run ends. A doubted run overwrites the time
+  // that proves its clock wrong, and a synchronized one replaces a time that may be wrong.
+  const bool is_newly_synchronized = clock.is_synchronized && !last.clock_trust.expects_sync;
+  if ((last.doubts_clock() || is_newly_synchronized) &&
+      supports(start.node.format_version(), feature::cluster_time)) {
+    last.clock_trust.expects_sync = true;
     put(storage::clock_trust_key, last.clock_trust);
+    if (is_newly_synchronized && last.until != 0)
+      put(storage::time_key, storage::TimeRow{last.resumes_at, clock.wall});
   }
 
   NARU_INVARIANT(start.node.incarnation >= stored.node.incarnation);

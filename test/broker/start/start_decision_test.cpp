@@ -127,6 +127,12 @@ TEST_CASE("start: the time since a run whose clock had fallen back is no downtim
   CHECK(last.doubts_downtime);
   CHECK_FALSE(last.doubts_clock());
 
+  storage::MemKv store;  // A synchronized run counts even if it has written only its first rows.
+  const StartDecision start = start_at(ended + hour, true, runs);
+  REQUIRE(store.commit(start.first_rows, storage::Durability::synced).has_value());
+  const StoredRuns next = read_stored_runs(store, 1).value();
+  CHECK(start_at(ended + 3 * hour, true, next).last_run.resumes_at == stored + 2 * hour);
+
   runs.trust.expects_sync = true;  // So NTP has set that clock back.
   CHECK(start_at(2'000 + hour, true, runs).last_run.resumes_at == stored + hour);
 }
