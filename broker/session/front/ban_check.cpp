@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "broker/auth/ban_list.hpp"
+#include "broker/session/front/answers.hpp"
 
 namespace naru::broker {
 
@@ -42,6 +43,7 @@ void BanCheck::disconnect_banned(const BanList& bans) {
     context_.note_refusal(*c, cause);
     context_.report_revocation(*c, cause);
     // MQTT allows 0x8A (Banned) only in CONNACK.
+    if (!c->is_live()) write_connack_refusal(*c, mqtt::ReasonCode::banned, {});
     disconnector_.disconnect(*c, mqtt::ReasonCode::administrative_action, "banned");
   }
 }

@@ -33,4 +33,16 @@ TEST_CASE("A ban that arrives while a password is checked refuses the client", "
   CHECK(shard.said_one(PacketType::connack).reason == ReasonCode::banned);
 }
 
+TEST_CASE("A ban that arrives while a session is attached refuses the client", "[ban]") {
+  Shard shard;
+  shard.hear(connect_packet({}, {}, "alice"));
+  const auto list = std::make_shared<BanList>();
+  list->put({BanTarget::parse_key("user/alice").value()});
+  shard.turn([&] {
+    shard.core.front().on_admission(id, {Verdict::admitted});
+    shard.core.front().handshake().ban_check().disconnect_banned(*list);
+  });
+  CHECK(shard.said_one(PacketType::connack).reason == ReasonCode::banned);
+}
+
 }  // namespace naru::broker::ban_check_test
