@@ -55,6 +55,9 @@ class LaneMappings final : public DeviceProtocol {
   void on_disconnected(const hop::Detach& detach) override {
     presence_.on_disconnected(detach.client_id);
   }
+  void on_row_settled(LaneState& lane, DeviceRowName name, bool has_failed) override {
+    if (has_failed && name.kind == DeviceRowKind::served) presence_.on_write_failed(lane);
+  }
   void on_command_written(LaneState& lane, const CommandRow& command, UnitDraft& unit) override;
   void on_command_settled(LaneState& lane, const CommandRow& command, bool has_failed) override;
   void on_command_released(LaneState& /*lane*/, BytesView device) override { due_.emplace(device); }

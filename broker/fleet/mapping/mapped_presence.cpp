@@ -62,6 +62,10 @@ void MappedPresence::on_disconnected(const Bytes& device) {
   if (const auto row = latest(lane, device)) note_change(lane, row->program, device);
 }
 
+void MappedPresence::on_write_failed(const LaneState& lane) {
+  for (auto& [name, program] : programs_[lane.lane()]) program.applied.reset();
+}
+
 void MappedPresence::on_mappings_changed() {
   constexpr auto reason = static_cast<std::uint8_t>(mqtt::ReasonCode::administrative_action);
   context_.each_lane([this](const LaneState& lane) {

@@ -35,6 +35,8 @@ class MappedPresence {
                   UnitDraft& unit);
   // The device's own connection or a gateway has ended, or the program's node was lost.
   void on_disconnected(const Bytes& device);
+  // A device may have been connected or disconnected by a row that was then not stored.
+  void on_write_failed(const LaneState& lane);
   // Disconnects the devices that no mapping gives to their program any longer.
   void on_mappings_changed();
   // Asks about the programs if that is due.
