@@ -94,9 +94,16 @@ awaitable<bool> erase_in_all_lanes(Control* control, RecordSearch* search, Erasu
 
 awaitable<std::vector<LaneId>> erase_in_led_lanes(Control* control, RecordSearch* search) {
   std::vector<LaneId> erased;
+  const std::size_t known_arrivals = search->late_arrivals().size();
   auto searching = search->advance(control);
   const Result<void> searched = co_await std::move(searching);
   if (!searched) co_return erased;
+  // Only its record shows that a value of the state is from a late upload, so the value goes first.
+  if (search->late_arrivals().size() != known_arrivals) {
+    auto repeating = erase_device_rows(control, search);
+    const std::shared_ptr<DeviceErasure> rows = co_await std::move(repeating);
+    if (!rows) co_return erased;
+  }
   const auto named = std::make_shared<const NamedRecords>(search->named());
   for (std::uint16_t shard = 0; shard < control->shards(); ++shard) {
     const auto led = std::make_shared<std::vector<LaneId>>();

@@ -51,8 +51,11 @@ class ReportSearch {
 
 }  // namespace
 
-ErasedData::ErasedData(const DataEvents& events, WallMillis its_asked_at)
-    : erasure(events.erasures.back()), asked_at(its_asked_at) {
+ErasedData::ErasedData(const World& world, WallMillis its_asked_at)
+    : erasure(world.events.erasures.back()), asked_at(its_asked_at) {
+  const DataEvents& events = world.events;
+  const broker::StreamConfig& stream = *std::ranges::find(
+      world.servers().front()->streams, telemetry_stream, &broker::StreamConfig::name);
   const Car& car = *erasure.car;
   for (std::size_t serial = 0; serial < car.reports().size(); ++serial) {
     const Report report = events.at_broker(car, serial);
@@ -64,6 +67,11 @@ ErasedData::ErasedData(const DataEvents& events, WallMillis its_asked_at)
         report.measured_at >= erasure.from ||
         (report.first_sent_at >= erasure.from && report.answered_at <= erasure.to);
     if (is_settled && is_covered) serials.insert(serial);
+    const bool may_have_expired =
+        stream.retention_bytes != 0 ||
+        report.first_sent_at + static_cast<WallMillis>(stream.retention.count()) <= world.wall();
+    if (!world.has("measured-time") && report.answered_at > erasure.to && may_have_expired)
+      undatable.insert(serial);
   }
 }
 

@@ -10,7 +10,7 @@ namespace naru::test {
 
 struct ErasedData {
   // Of the newest erasure. `asked_at` is the start of the request that was confirmed.
-  ErasedData(const DataEvents& events, WallMillis its_asked_at);
+  ErasedData(const World& world, WallMillis its_asked_at);
 
   // Returns false once a backup from before its end was restored; see erasure.md.
   bool is_in_force(const World& world) const;
@@ -19,7 +19,8 @@ struct ErasedData {
   // Returns true if the values of this report are erased too. The range can cover a record by its
   // receipt, and leave its earlier values in the state and in events; see erasure-reference.md.
   bool covers_values(std::size_t serial) const {
-    return serials.contains(serial) && erasure.car->reports()[serial].measured_at >= erasure.from;
+    return serials.contains(serial) && !undatable.contains(serial) &&
+           erasure.car->reports()[serial].measured_at >= erasure.from;
   }
   // Returns true if these times overlap the range, as far as that has passed.
   bool overlaps(WallMillis from, WallMillis to) const {
@@ -29,6 +30,8 @@ struct ErasedData {
   DataEvents::Erasure erasure;
   WallMillis asked_at = 0;
   std::set<std::size_t> serials;  // Of the reports that nothing may return any more.
+  // Of late reports whose values are dated by their receipt, and whose records can have expired.
+  std::set<std::size_t> undatable;
   // Set if a report from the range, or from before it, can have arrived after the erasure. The
   // broker stores such a report, and derives events from it; see erasure.md.
   bool may_have_late_upload = false;

@@ -13,7 +13,7 @@ constexpr WallMillis scrub_deadline = hour_ms + 30 * minute_ms;
 }  // namespace
 
 void ErasureCheck::on_confirmed(WallMillis asked_at) {
-  world_.count("reports erased", erased_.emplace_back(world_.events, asked_at).serials.size());
+  world_.count("reports erased", erased_.emplace_back(world_, asked_at).serials.size());
   read_at_ = world_.wall() + 1;  // A read must start after the answer.
   search_at_ = std::min(search_at_, world_.wall() + minute_ms);
 }
