@@ -56,6 +56,11 @@ void CommandBackend::send(SentCommand& command) {
 }
 
 void CommandBackend::post(SentCommand& command, WallMillis pause) {
+  // The id makes a repeat harmless only while the ledger keeps the ended command.
+  if (!command.receipts.empty() && world_.wall() > command.posted_at + day_ms) {
+    command.settled_at = world_.wall();
+    return;
+  }
   const auto done = [this, &command, pause](const Reply& reply) {
     if (is_unanswered(reply))
       return book_.after(pause, [this, &command, pause] { post(command, longer_pause(pause)); });

@@ -58,7 +58,9 @@ class Restores final : public Part {
   void back_up() {
     if (world_.is_calm()) return void(due_ = no_event);
     if (!std::exchange(is_backing_up_, true)) busy_until_ = world_.now() + Seconds{3};
-    if (!is_joining_) backup_ = SimBackup::take(world_, rng_);
+    // A restore takes the error of the backup's clock for downtime.
+    if (!is_joining_ && world_.servers().front()->machine.is_clock_synchronized)
+      backup_ = SimBackup::take(world_, rng_);
     if (!backup_ && world_.now() < busy_until_) return;
     is_backing_up_ = false;
     if (!backup_) return plan(Phase::back_up, hour_ms);

@@ -37,7 +37,7 @@ class SinkPart final : public Part {
   void step() override {
     const bool is_cut_short = kafka_.outage != ModelKafka::Outage::none && world_.ends_outages();
     if (world_.wall() >= outage_at_ || is_cut_short) switch_outage();
-    if (world_.wall() >= pause_at_) switch_pause();
+    if (world_.wall() >= pause_at_ || (wants_pause_ && world_.ends_outages())) switch_pause();
     kafka_.step();
     for (Server* const server : world_.servers()) {
       if (server->is_running()) step_sink(*server, sinks_.at(server->name));
