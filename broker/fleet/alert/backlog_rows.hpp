@@ -6,11 +6,12 @@
 #pragma once
 
 #include "broker/fleet/alert/device_watch.hpp"
+#include "broker/fleet/alert/sample_rhythm.hpp"
 #include "broker/fleet/device/fix_filter.hpp"
 
 namespace naru::broker {
 
-inline constexpr std::uint64_t gap_step_ms_max = 300'000;  // A longer pause is always a gap.
+inline constexpr std::size_t gaps_max = 4;  // Of one device.
 
 // The late samples that have given no trip or event, although they might have.
 struct LeftOutSamples {

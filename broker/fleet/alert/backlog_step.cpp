@@ -15,26 +15,11 @@
 namespace naru::broker {
 namespace {
 
-constexpr std::uint64_t usual_ms_min = 2'000;
-constexpr std::size_t gaps_max = 4, gap_bytes_max = 8'192;
+constexpr std::size_t gap_bytes_max = 8'192;
 constexpr WallMillis gap_age_max = 604'800'000;
 // How long an upload must pause before its samples run: if they fill their gap, and if they do not.
 constexpr std::uint64_t wait_ms_if_whole = 5'000, wait_ms_for_more = 30'000;
 constexpr std::uint64_t wait_ms_for_rest = 3'600'000;  // Of an upload that has broken off.
-
-// Returns the longest pause that is no gap.
-std::uint64_t step_ms_of(const TimelineRow& timeline) {
-  return std::min(std::max(timeline.usual_ms, usual_ms_min) * 3 / 2, gap_step_ms_max);
-}
-
-// After the first pause it rises slowly, so that one gap does not hide the next.
-std::uint64_t usual_ms_after(const TimelineRow& timeline, std::uint64_t pause_ms) {
-  const std::uint64_t usual = std::max(timeline.usual_ms, usual_ms_min);
-  pause_ms = std::clamp(pause_ms, usual_ms_min, gap_step_ms_max);
-  if (2 * pause_ms > 3 * usual)
-    return timeline.usual_ms == 0 ? pause_ms : std::min(pause_ms, 2 * usual);
-  return 3 * pause_ms < 2 * usual ? pause_ms : usual;
-}
 
 bool is_read_by(const AlertSet& set, const std::vector<std::uint64_t>& definitions,
                 BytesView path) {
@@ -192,16 +177,16 @@ std::size_t encoded_bytes(const T& value) {
 }  // namespace
 
 bool is_usual_sample(const TimelineRow& timeline, const ReplacedValues& replaced, WallMillis at) {
-  if (replaced.newest_at > at || replaced.oldest_at + step_ms_of(timeline) < at ||
+  if (replaced.newest_at > at || replaced.oldest_at + longest_usual_pause(timeline.usual_ms) < at ||
       timeline.erased.overlaps(at, at))
     return false;
-  return replaced.newest_at == at || usual_ms_after(timeline, at - replaced.newest_at) ==
+  return replaced.newest_at == at || usual_ms_after(timeline.usual_ms, at - replaced.newest_at) ==
                                          std::max(timeline.usual_ms, usual_ms_min);
 }
 
 bool may_change_gaps(const TimelineRow& timeline, const DeviceWatch& live) {
   return timeline.has_undecided ||
-         (timeline.usual_ms != 0 && live.longest_step_ms > step_ms_of(timeline));
+         (timeline.usual_ms != 0 && live.longest_step_ms > longest_usual_pause(timeline.usual_ms));
 }
 
 bool gap_overlaps(const Gap& gap, WallMillis from, WallMillis to) {
@@ -274,7 +259,7 @@ void BacklogStep::before_merge(const DeviceState& state, const StateLeaves& valu
     gap.last_sample = values_read_by(context_.set, gap.definitions, values);
   }
   if (is_usual || replaced.newest_at == 0 || replaced.newest_at >= at) return;
-  const std::uint64_t usual = usual_ms_after(timeline, at - replaced.newest_at);
+  const std::uint64_t usual = usual_ms_after(timeline.usual_ms, at - replaced.newest_at);
   if (std::exchange(timeline.usual_ms, usual) != usual) backlog_.has_changed_timeline = true;
 }
 
@@ -293,7 +278,7 @@ std::optional<WallMillis> BacklogStep::find_pause(const CompiledDefinition& defi
                                                   const DeviceState& state,
                                                   const StateLeaves& values, WallMillis at) const {
   WallMillis from = newest_input_time(context_, definition, state.reported);
-  std::uint64_t step_ms = step_ms_of(backlog_.timeline);
+  std::uint64_t step_ms = longest_usual_pause(backlog_.timeline.usual_ms);
   if (!has_input_of(context_.set, definition, values)) {
     const auto position_at =
         definition.is_trip ? replaced_position_time(state.reported, values) : std::nullopt;
@@ -347,7 +332,7 @@ Gap BacklogStep::snapshot(const DeviceState& state, std::vector<std::uint64_t> d
                           WallMillis to) {
   Gap gap;
   gap.to = to;
-  gap.step_ms = step_ms_of(backlog_.timeline);
+  gap.step_ms = longest_usual_pause(backlog_.timeline.usual_ms);
   gap.definitions = std::move(definitions);
   gap.values = state.reported;
   gap.values.keep_only(

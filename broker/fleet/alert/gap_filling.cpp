@@ -98,11 +98,13 @@ void measure_from_place(OpenTrip& trip, const GeoPosition& from, const GeoPositi
   trip.unread_mm = std::min(trip.unread_mm, trip.distance_mm);
 }
 
-void measure_from_reading(OpenTrip& trip, const std::optional<OdometerReading>& late) {
+void measure_from_reading(OpenTrip& trip, const std::optional<OdometerReading>& late,
+                          const std::optional<GeoPosition>& late_fix) {
   if (!trip.odometer || !late) return;
   if (trip.odometer->at < late->at) {
     trip.odometer = late;
     trip.odd_odometer.reset();
+    if (is_read_after(late_fix, late->at)) trip.unread_mm = 0;
   }
   if (trip.odometer->mm >= late->mm)
     trip.odometer_mm = std::min(trip.odometer_mm, trip.odometer->mm - late->mm);
@@ -110,7 +112,7 @@ void measure_from_reading(OpenTrip& trip, const std::optional<OdometerReading>& 
 
 void start_at_parking(OpenTrip& trip, const Parking& late, const Gap& gap) {
   trip.counted_from = std::max(trip.counted_from, late.seen_at);
-  measure_from_reading(trip, late.odometer);
+  measure_from_reading(trip, late.odometer, late.place);
   if (!trip.start || !late.place || trip.start->at >= late.place->at) return;
   trip.measured = {};
   trip.measured.add(late.place->at);
@@ -377,7 +379,7 @@ bool GapFilling::join(const OpenTrip& late, DeviceWatch& late_watch) {
     measure_from_place(*trip, *joined->last, *late.last, gap_);
   if (trip->odometer && trip->odometer->at < gap_.to && trip->unread_mm == trip->distance_mm)
     trip->unread_mm += late.unread_mm;
-  measure_from_reading(*trip, late.odometer);
+  measure_from_reading(*trip, late.odometer, late.last);
   trip->distance_mm += late.distance_mm;
   trip->odometer_mm += late.odometer_mm;
   replace_top_speed(*trip, gap_.to, late.top_speed);

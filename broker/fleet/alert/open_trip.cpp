@@ -29,11 +29,14 @@ constexpr std::uint64_t untimed_step_ms = 600'000;
 
 constexpr auto trip_end_names =
     std::to_array<BytesView>({"stopped", "silence", "no_fix", "tags_changed", "requested",
-                              "definition_changed", "state_deleted", "rolled_back"});
+                              "definition_changed", "state_deleted", "rolled_back", "range_ended"});
+
+std::uint64_t longest_millis(std::uint64_t millis, bool is_device_time) {
+  return is_device_time ? millis : std::max(millis, untimed_step_ms);
+}
 
 std::uint64_t millis_since(WallMillis earlier, const TripSample& sample) {
-  const std::uint64_t millis = sample.at - std::min(earlier, sample.at);
-  return sample.is_device_time ? millis : std::max(millis, untimed_step_ms);
+  return longest_millis(sample.at - std::min(earlier, sample.at), sample.is_device_time);
 }
 
 Bytes trip_place_json(const std::optional<GeoPosition>& place) {
@@ -46,10 +49,11 @@ Bytes trip_place_json(const std::optional<GeoPosition>& place) {
 
 // An odometer that is far behind the fixes is stuck.
 bool is_odometer_behind(const OpenTrip& trip) {
-  constexpr std::uint64_t lag_mm_max = 1'000'000, lag_ms_max = 60'000;
+  constexpr std::uint64_t lag_ms_max = 60'000;
   if (!trip.odometer || !trip.last) return false;
   const bool misses_end = trip.odometer->at + lag_ms_max < trip.last->at;
-  return trip.distance_mm > (misses_end ? 1 : 2) * trip.odometer_mm + trip.unread_mm + lag_mm_max;
+  return trip.distance_mm >
+         (misses_end ? 1 : 2) * trip.odometer_mm + trip.unread_mm + odometer_lag_mm_max;
 }
 
 void write_trip_measures(const OpenTrip& trip, JsonObjectWriter& json) {
@@ -116,14 +120,15 @@ void undo_jump(OpenTrip& trip, GeoPosition& last, GeoPoint to, const TripSample&
 // can be a dead zone unless the fixes show the vehicle near its parking place.
 bool can_rise(const OpenTrip& trip, const OdometerReading& from, std::uint64_t to_mm,
               const TripSample& sample) {
-  constexpr std::uint64_t mm_per_ms_max = 150, unseen_ms_max = 3'600'000;
+  constexpr std::uint64_t unseen_ms_max = 3'600'000;
   const double slack_m = from.at < trip.started_at ? lead_in_m_max : 1'000;
   const bool is_near = trip.start && trip.start->at < trip.started_at &&
                        std::max(trip.distance_mm, trip.odometer_mm) <= millimetres(handover_m_max);
   const WallMillis left_at =
       trip.started_at - (is_near ? 0 : std::min(trip.started_at, unseen_ms_max));
   const std::uint64_t millis = millis_since(std::max(from.at, left_at), sample);
-  return to_mm > from.mm && to_mm - from.mm <= millimetres(slack_m) + millis * mm_per_ms_max;
+  return to_mm > from.mm &&
+         to_mm - from.mm <= millimetres(slack_m) + longest_drive_mm(millis, sample.is_device_time);
 }
 
 // A fall within the trip's own count takes back a spike, unless the odometer has restarted at 0.
@@ -134,11 +139,12 @@ void undo_spike(OpenTrip& trip, const OdometerReading& high, const OdometerReadi
   if (!is_reset && fall <= trip.odometer_mm) trip.odometer_mm -= fall;
 }
 
-// A reading between two fixes belongs to the nearer one.
+// A reading close to two fixes belongs to the nearer one.
 bool has_read_step(const OpenTrip& trip, const GeoPosition& last, const TripSample& sample) {
   if (!trip.odometer || sample.odometer_mm != trip.odometer->mm) return false;
   if (!sample.is_device_time) return sample.is_odometer_current;
-  return 2 * sample.odometer_at >= std::max(last.at, trip.started_at) + sample.position_at;
+  return (sample.odometer_at >= trip.started_at && is_read_after(last, sample.odometer_at)) ||
+         2 * sample.odometer_at >= std::max(last.at, trip.started_at) + sample.position_at;
 }
 
 // Returns true if the speed is the new top speed.
@@ -153,10 +159,9 @@ bool note_speed(Bytes& top, double speed) {
 bool add_step(OpenTrip& trip, GeoPosition& last, GeoPoint to, const TripSample& sample,
               bool is_stopping) {
   const bool has_speed = sample.speed.is_number();
-  const bool is_at_rest = has_speed && std::abs(sample.speed.number()) < resting_speed_max;
   const double step = metres_between(last.point(), to);
   const bool is_arrival = is_stopping && !has_speed && trip.distance_mm != 0;
-  const bool may_be_drift = step < (is_at_rest ? drift_at_rest_m : drift_m);
+  const bool may_be_drift = step < (sample.is_at_rest() ? drift_at_rest_m : drift_m);
   if (step == 0 || (may_be_drift && !trip.has_moved && !is_arrival)) return false;
   const bool is_driven = last.at < trip.started_at
                              ? step <= lead_in_m_max
@@ -173,6 +178,25 @@ bool add_step(OpenTrip& trip, GeoPosition& last, GeoPoint to, const TripSample& 
 }
 
 }  // namespace
+
+bool TripSample::is_at_rest() const {
+  return speed.is_number() && std::abs(speed.number()) < resting_speed_max;
+}
+
+// The state can have the reading from a late sample, which the trip has skipped. With the time of
+// this sample it would pass for newer than the late readings after it, and their way count twice.
+OdometerReading TripSample::reading() const {
+  return {odometer_mm.value_or(0), is_odometer_current ? at : odometer_at, odometer_source};
+}
+
+bool is_read_after(const std::optional<GeoPosition>& fix, WallMillis read_at) {
+  return !fix || read_at > fix->at + odometer_age_max;
+}
+
+std::uint64_t longest_drive_mm(std::uint64_t millis, bool is_device_time) {
+  constexpr std::uint64_t mm_per_ms_max = 150;
+  return longest_millis(millis, is_device_time) * mm_per_ms_max;
+}
 
 GeoPosition trip_place(GeoPoint point, WallMillis at) {
   GeoPosition place{{}, {}, at};

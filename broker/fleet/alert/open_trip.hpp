@@ -20,7 +20,9 @@ struct TripSample {
   WallMillis odometer_at = 0;
   std::uint64_t odometer_source = 0;
 
-  OdometerReading reading() const { return {odometer_mm.value_or(0), at, odometer_source}; }
+  // Returns true if it has a speed, and that is no more than a receiver at rest reports.
+  bool is_at_rest() const;
+  OdometerReading reading() const;
 };
 
 enum class TripEnd : std::uint8_t {
@@ -32,7 +34,19 @@ enum class TripEnd : std::uint8_t {
   definition_changed,
   state_deleted,
   rolled_back,
+  range_ended,  // Only for the drives of a distance.
 };
+
+inline constexpr WallMillis odometer_age_max =
+    5'000;  // A reading can come in a message of its own.
+// An odometer that lacks more than this, and half of the way by the fixes, is stuck.
+inline constexpr std::uint64_t odometer_lag_mm_max = 1'000'000;
+
+// Returns true if the reading can include a part of the way from this fix to the next one. The
+// fixes then add none of that way to a trip by the odometer, or it would count twice.
+bool is_read_after(const std::optional<GeoPosition>& fix, WallMillis read_at);
+// Returns the longest way that a vehicle can drive between two samples that are so far apart.
+std::uint64_t longest_drive_mm(std::uint64_t millis, bool is_device_time);
 
 // Each returns false if the sample has changed nothing, as for a parked car whose position drifts.
 // `is_stopping` is set for the sample at which `end` becomes true.

@@ -11,39 +11,12 @@
 namespace naru::broker {
 namespace {
 
-constexpr WallMillis recent_ms = 60'000;  // An older speed or fix says nothing about a sample.
-constexpr WallMillis odometer_age_max = 5'000;  // It can come in a message of its own.
-constexpr WallMillis fix_lead_max = 5'000;      // So can a fix, ahead of its speed.
+constexpr WallMillis recent_ms = 60'000;    // An older speed or fix says nothing about a sample.
+constexpr WallMillis fix_lead_max = 5'000;  // A fix can come in a message ahead of its speed.
 
 void finish_trip(DefinitionStep& step, TripEnd reason, std::optional<WallMillis> stopped_at = {}) {
   end_trip(step.watch, step.definition().name, step.context.device, reason, step.context.is_late(),
            stopped_at);
-}
-
-TripSample measure_sample(DefinitionStep& step) {
-  constexpr double odometer_m_max = 1e12;
-  const CompiledDefinition& trip = step.definition();
-  const WallMillis at = step.sample->stamp.at;
-  TripSample sample{step.now(),
-                    step.sample->is_device_time,
-                    step.reading.position(),
-                    step.reading.position_at(),
-                    {},
-                    {}};
-  const auto is_recent = [&](std::size_t input) {
-    return step.reading.field(input).at + recent_ms >= at;
-  };
-  if (std::ranges::any_of(trip.value_inputs, is_recent)) sample.speed = step.evaluate(trip.value);
-  const Value metres = step.context.stores_details ? step.evaluate(trip.odometer) : Value{};
-  if (metres.is_number() && metres.number() > 0 && metres.number() < odometer_m_max)
-    sample.odometer_mm = static_cast<std::uint64_t>(std::llround(metres.number() * 1000));
-  for (const std::size_t input : trip.odometer_inputs) {
-    if (sample.odometer_mm)
-      sample.odometer_at = std::max(sample.odometer_at, step.reading.field(input).at);
-  }
-  sample.is_odometer_current = sample.odometer_mm && sample.odometer_at + odometer_age_max >= at;
-  sample.odometer_source = trip.odometer_id;
-  return sample;
 }
 
 // Returns true if the sample itself has a value for a condition or for the speed.
@@ -198,6 +171,32 @@ void end_silent_trip(DefinitionStep& step, OpenTrip& trip) {
 }
 
 }  // namespace
+
+TripSample measure_sample(DefinitionStep& step) {
+  constexpr double odometer_m_max = 1e12;
+  const CompiledDefinition& trip = step.definition();
+  const WallMillis at = step.sample->stamp.at;
+  TripSample sample{step.now(),
+                    step.sample->is_device_time,
+                    step.reading.position(),
+                    step.reading.position_at(),
+                    {},
+                    {}};
+  const auto is_recent = [&](std::size_t input) {
+    return step.reading.field(input).at + recent_ms >= at;
+  };
+  if (std::ranges::any_of(trip.value_inputs, is_recent)) sample.speed = step.evaluate(trip.value);
+  const Value metres = step.context.stores_details ? step.evaluate(trip.odometer) : Value{};
+  if (metres.is_number() && metres.number() > 0 && metres.number() < odometer_m_max)
+    sample.odometer_mm = static_cast<std::uint64_t>(std::llround(metres.number() * 1000));
+  for (const std::size_t input : trip.odometer_inputs) {
+    if (sample.odometer_mm)
+      sample.odometer_at = std::max(sample.odometer_at, step.reading.field(input).at);
+  }
+  sample.is_odometer_current = sample.odometer_mm && sample.odometer_at + odometer_age_max >= at;
+  sample.odometer_source = trip.odometer_id;
+  return sample;
+}
 
 WallMillis latest_heard_at(const CompiledDefinition& definition, const OpenTrip& trip,
                            const StateReading& before, WallMillis now) {

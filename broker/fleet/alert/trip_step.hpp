@@ -12,9 +12,13 @@
 #pragma once
 
 #include "broker/fleet/alert/definition_step.hpp"
+#include "broker/fleet/alert/open_trip.hpp"
 
 namespace naru::broker {
 
+// Returns the speed, the fix and the odometer of the selected trip. REQUIRES: the step has a
+// sample.
+TripSample measure_sample(DefinitionStep& step);
 // Below feature::watch_details, a stored trip lacks OpenTrip::heard_at. Returns the latest time
 // that it can have, by the state before the next sample.
 WallMillis latest_heard_at(const CompiledDefinition& definition, const OpenTrip& trip,
