@@ -226,6 +226,14 @@ bool AlertSet::is_input(const CompiledDefinition& definition, BytesView path) co
   });
 }
 
+std::shared_ptr<const AlertSet> AlertSet::with_only(const CompiledDefinition& trip) const {
+  auto set = std::make_shared<AlertSet>(*this);
+  set->alerts_.clear();
+  set->trips_ = {trip};
+  set->trips_.front().match.clear();
+  return set;
+}
+
 const CompiledDefinition* AlertSet::find(std::uint64_t id) const {
   for (const auto* const list : {&alerts_, &trips_}) {
     const auto found = std::ranges::find(*list, id, &CompiledDefinition::id);

@@ -57,6 +57,9 @@ class AlertSet {
                                                          std::vector<Bytes> unloaded = {},
                                                          AlertSemantics semantics = {});
 
+  // Returns a set with only this one of its trips, which then applies to every device.
+  std::shared_ptr<const AlertSet> with_only(const CompiledDefinition& trip) const;
+
   // Both are sorted by name.
   const std::vector<CompiledDefinition>& alerts() const { return alerts_; }
   const std::vector<CompiledDefinition>& trips() const { return trips_; }
