@@ -136,15 +136,28 @@ bool filter_event_list(Json& body, const TimeGrant& grant) {
 }
 
 // A trip starts at the last known position, which can be from before the range.
+bool filter_trip(Json& trip, const TimeGrant& grant) {
+  if (trip["end"] == trip["start"]) trip["end"] = nullptr;
+  trip["start"] = nullptr;
+  trip.erase("tags");
+  return has_granted_time(trip, "started_at", grant) && has_granted_time(trip, "ended_at", grant);
+}
+
+void filter_reported_until(Json& body, const TimeGrant& grant) {
+  if (body.contains("reported_until") && !has_granted_time(body, "reported_until", grant))
+    body["reported_until"] = nullptr;
+}
+
 bool filter_trip_list(Json& body, const TimeGrant& grant) {
   filter_left_out(body, grant);
-  filter_elements(body.at("trips"), grant, [](Json& trip, const TimeGrant& granted) {
-    if (trip["end"] == trip["start"]) trip["end"] = nullptr;
-    trip["start"] = nullptr;
-    trip.erase("tags");
-    return has_granted_time(trip, "started_at", granted) &&
-           has_granted_time(trip, "ended_at", granted);
-  });
+  filter_reported_until(body, grant);
+  filter_elements(body.at("trips"), grant, filter_trip);
+  return true;
+}
+
+bool filter_distance(Json& body, const TimeGrant& grant) {
+  filter_reported_until(body, grant);
+  filter_elements(body.at("drives"), grant, filter_trip);
   return true;
 }
 
@@ -199,6 +212,7 @@ const TimeRule state_times{nullptr, filter_state};
 const TimeRule sample_times{narrow_query_times};
 const TimeRule event_times{narrow_query_times, filter_event_list};
 const TimeRule trip_times{narrow_query_times, filter_trip_list};
+const TimeRule distance_times{narrow_query_times, filter_distance};
 const TimeRule command_list_times{narrow_command_list, filter_command_list};
 const TimeRule command_times{nullptr, filter_command};
 const TimeRule sending_times{narrow_new_command};

@@ -13,7 +13,7 @@ namespace naru::broker {
 
 // The values of RoutePolicy::times.
 extern const TimeRule timeless, device_times, state_times, sample_times, event_times, trip_times,
-    command_list_times, command_times, sending_times, cancelling_times;
+    distance_times, command_list_times, command_times, sending_times, cancelling_times;
 
 // Narrows the request to the times of its grant, if that has any, or returns a refusal.
 std::optional<HttpResponse> narrow_to_granted_times(const RouteRow& row, HttpRequest& request,

@@ -26,6 +26,10 @@ inline constexpr HistoryWarning undated_warning{
 inline constexpr HistoryWarning quotes_warning{
     "quotes_omitted",
     "records that repeat a state are left out; record the reports, or whole shadow documents"};
+inline constexpr HistoryWarning odometer_warning{
+    "odometer_behind",
+    "the positions show a far longer way than the odometer; it may be stuck, or the vehicle was "
+    "carried"};
 
 struct HistoryWarnings {
   bool is_expired = false, is_undated = false, omits_quotes = false;

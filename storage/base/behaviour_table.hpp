@@ -44,6 +44,8 @@ enum class Difference : std::uint8_t {
   tls_files_watched,         // A changed certificate, key, CA or CRL is loaded without a reload.
   erasure_needs_all,         // An erasure without a range is refused unless it has all=true.
   drain_counts_drained,  // A drain is not safe while a majority needs it or another drained node.
+  left_out_only_ways,    // With an odometer, a list of trips has `left_out` only for an uncounted
+                         // way.
 };
 
 struct DifferenceRow {
@@ -79,6 +81,7 @@ inline constexpr auto behaviour_table = [] {
       {Difference::tls_files_watched, release_0_5, newest_behaviour},
       {Difference::erasure_needs_all, release_0_5, newest_behaviour},
       {Difference::drain_counts_drained, release_0_5, newest_behaviour},
+      {Difference::left_out_only_ways, release_0_5, newest_behaviour},
   });
 }();
 

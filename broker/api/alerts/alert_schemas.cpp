@@ -107,7 +107,23 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::alert_schema
     trips![Trip]
     warnings:[str] What the list may lack
     left_out:LeftOutSamples
+    reported_until:int? Present if the device has not reported up to `to`: the time of its newest sample
     next!str?)"},
+  {"Distance", "How far a device has moved in a range of time", R"(
+    device!str The device
+    trip!str? The definition that was used; null if none applies to the device
+    from!int The start of the range
+    to!int The end of the range
+    distance_m!int? In metres; null if `distance_source` is null
+    distance_source!DistanceSource?
+    status!DistanceStatus
+    reported_until!int? The time of the newest sample, but at most `to`
+    gaps![DataGap] The stretches of the range without data
+    drives![Trip] The trips that the definition finds when all samples are in order
+    warnings:[str] What is doubtful about the answer)"},
+  {"DataGap", "A stretch of time without samples", R"(
+    from!int Its start
+    to!int Its end)"},
   {"LeftOutSamples", "Late samples, and the ends of dead zones, that have given no trip or event", R"(
     samples:int How many, with repeats; absent if some lie outside the token's range of time
     from!int The earliest of their times

@@ -20,16 +20,6 @@ namespace {
 
 constexpr NumberRange history_points{2, history_points_max, 1'000};
 
-Result<SampleSearch> parse_sample_search(const HttpRequest& request) {
-  if (!mqtt::valid_utf8(request.path[2])) return Error{Errc::invalid, "a device id must be UTF-8"};
-  const auto times = query_times(request.query);
-  if (!times) return times.error();
-  const auto is_exhaustive = flag_parameter(request.query, "exhaustive");
-  if (!is_exhaustive) return is_exhaustive.error();
-  return SampleSearch{request.path[2], text_parameter(request.query, "stream"), *times,
-                      *is_exhaustive};
-}
-
 Result<std::vector<Bytes>> parse_history_signals(BytesView list) {
   std::vector<Bytes> names;
   while (!list.empty()) {
@@ -100,12 +90,29 @@ struct DeviceLogPage {
   Bytes entries;
 };
 
-Bytes with_history_warnings(Bytes object, const HistoryWarnings& warnings) {
-  Bytes texts;
-  for (const HistoryWarning& warning : warnings.list())
-    texts.append(texts.empty() ? "\"" : ",\"").append(warning.text).append("\"");
-  if (!texts.empty()) object.insert(1, R"("warnings":[)" + texts + "],");
-  return object;
+// Why the list of a range of time may lack entries, although the stream has no more.
+struct LogShortfall {
+  std::optional<LeftOutSamples> left_out;
+  // Set if the device has not reported up to the end of the range; 0 if it has no state.
+  std::optional<WallMillis> reported_until;
+};
+
+LogShortfall find_shortfall(ShardCore& core, BytesView device, const DeviceLog& log,
+                            QueryTimes times, Behaviour behaviour) {
+  const DeviceTable& table = core.lanes().lane(cluster::lane_of(device)).devices();
+  LogShortfall shortfall;
+  const LeftOutSamples left_out = committed_left_out(table, device);
+  if (left_out.count != 0 && left_out.from <= times.to && left_out.to >= times.from)
+    shortfall.left_out = left_out;
+  if (&log != &device_trips) return shortfall;
+  const AlertSet* const set = core.settings().fleet.alerts.get();
+  if (set != nullptr && applies(behaviour, Difference::left_out_only_ways) &&
+      is_counted_by_odometers(table, device, *set, {times.from, times.to}))
+    shortfall.left_out.reset();
+  const Result<DeviceState> state = decode_state(table.find({DeviceRowKind::state, device}));
+  const WallMillis newest = state ? newest_time(state->reported.leaves(), UINT64_MAX) : 0;
+  if (times.to != UINT64_MAX && newest < times.to) shortfall.reported_until = newest;
+  return shortfall;
 }
 
 Bytes left_out_json(const LeftOutSamples& left_out) {
@@ -154,18 +161,20 @@ Answer list_device_log(Call call, const DeviceLog* log) {
     if (progress->end != ScanProgress::End::complete)
       next = '"' + std::to_string(progress->next) + '"';
   }
-  Question<LeftOutSamples> about_late = [device](ShardCore& core) {
-    return committed_left_out(core.lanes().lane(cluster::lane_of(device)).devices(), device);
+  Question<LogShortfall> about_late = [device, log, range = *times,
+                                       behaviour = call.control->behaviour()](ShardCore& core) {
+    return find_shortfall(core, device, *log, range, behaviour);
   };
   auto counting =
-      ask<LeftOutSamples>(call.control, call.control->shard_of(device), std::move(about_late));
-  const LeftOutSamples left_out = co_await std::move(counting);
+      ask<LogShortfall>(call.control, call.control->shard_of(device), std::move(about_late));
+  const LogShortfall shortfall = co_await std::move(counting);
   JsonObjectWriter body;
   body.raw(log->list, '[' + page->entries + ']');
-  if (left_out.count != 0 && left_out.from <= times->to && left_out.to >= times->from)
-    body.raw("left_out", left_out_json(left_out));
+  if (shortfall.left_out) body.raw("left_out", left_out_json(*shortfall.left_out));
+  if (const std::optional<WallMillis> until = shortfall.reported_until)
+    body.raw("reported_until", *until != 0 ? std::to_string(*until) : "");
   body.raw("next", next);
-  co_return HttpResponse{200, with_history_warnings(body.finish(), warnings), {}};
+  co_return HttpResponse{200, with_history_warnings(body.finish(), warnings.list()), {}};
 }
 
 }  // namespace
@@ -183,7 +192,7 @@ Answer get_device_history(Call call) {
     co_return refuse(400, "order must be asc or desc");
 
   const auto history = std::make_shared<SignalHistory>(*names, static_cast<std::size_t>(*points));
-  search->take = [history](const TimedSample& sample) { history->add(sample); };
+  search->take_each([history](const TimedSample& sample) { history->add(sample); });
   auto searching =
       search_samples(call.control, *search, Patience{call.request, device_scan_seconds});
   const Result<bool> is_complete = co_await std::move(searching);
@@ -194,7 +203,7 @@ Answer get_device_history(Call call) {
   };
   auto writing = ask_store<Bytes>(call.control, std::move(finish));
   Bytes body = co_await std::move(writing);
-  co_return HttpResponse{200, with_history_warnings(std::move(body), *search->warnings), {}};
+  co_return HttpResponse{200, with_history_warnings(std::move(body), search->findings->list()), {}};
 }
 
 // GET /v1/devices/DEVICE/track?from=&to=&points=&format=&segments=&flags=&stream=&exhaustive=
@@ -216,7 +225,7 @@ Answer get_device_track(Call call) {
 
   const Bytes device = search->device;
   const auto builder = std::make_shared<TrackBuilder>();
-  search->take = [builder](const TimedSample& sample) { builder->add(sample); };
+  search->take_each([builder](const TimedSample& sample) { builder->add(sample); });
   auto searching =
       search_samples(call.control, *search, Patience{call.request, device_scan_seconds});
   const Result<bool> is_complete = co_await std::move(searching);
@@ -227,13 +236,13 @@ Answer get_device_track(Call call) {
   std::function<HttpResponse(const storage::KvStore&)> finish = [=](const storage::KvStore&) {
     DeviceTrack track = builder->finish(static_cast<std::size_t>(*points));
     track.is_truncated = !*is_complete;
-    track.warnings = *search->warnings;
+    track.warnings = static_cast<const HistoryWarnings&>(*search->findings);
     return track_response(device, track, *format, *layout);
   };
   auto writing = ask_store<HttpResponse>(call.control, std::move(finish));
   HttpResponse response = co_await std::move(writing);
   if (format->name == "geojson")
-    response.body = with_history_warnings(std::move(response.body), *search->warnings);
+    response.body = with_history_warnings(std::move(response.body), search->findings->list());
   co_return response;
 }
 

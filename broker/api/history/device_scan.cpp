@@ -39,8 +39,14 @@ Result<ScanProgress> scan_device_step(const storage::KvStore& store, const Devic
   const LaneId lane = cluster::lane_of(scan.device);
   const std::uint64_t first =
       std::max(scan.first, scan.next != 0 ? scan.next : scan.start.find(store, scan.stream));
-  bool may_be_trimmed = scan.may_be_trimmed && !retains_earlier_record(store, scan);
-  if (first >= scan.end) return ScanProgress{End::complete, scan.end, may_be_trimmed};
+  ScanProgress progress{End::complete, scan.end,
+                        scan.may_be_trimmed && !retains_earlier_record(store, scan)};
+  const auto end_at = [&progress](End end, std::uint64_t next) {
+    progress.end = end;
+    progress.next = next;
+    return progress;
+  };
+  if (first >= scan.end) return progress;
   const auto rows =
       store.scan(storage::Family::stream, storage::stream_key(lane, scan.stream, first),
                  storage::stream_key(lane, scan.stream, scan.end));
@@ -50,14 +56,13 @@ Result<ScanProgress> scan_device_step(const storage::KvStore& store, const Devic
         ByteReader{rows->key().substr(rows->key().size() - sizeof first)}.u64();
     const bool is_wanted = storage::decode_row(rows->value(), row) && row.key == scan.device &&
                            decode_original(row, message);
-    if (is_wanted && row.sequence == 1) may_be_trimmed = false;  // The device's very first record.
-    if (is_wanted && !visit(row, message))
-      return ScanProgress{End::stopped, offset, may_be_trimmed};
-    if (RequestClock::of_thread().now() >= deadline)
-      return ScanProgress{End::timed_out, offset + 1, may_be_trimmed};
+    if (rows->value().empty()) progress.has_passed_erased = true;
+    if (is_wanted && row.sequence == 1) progress.may_be_trimmed = false;  // Its very first record.
+    if (is_wanted && !visit(row, message)) return end_at(End::stopped, offset);
+    if (RequestClock::of_thread().now() >= deadline) return end_at(End::timed_out, offset + 1);
   }
   if (const auto status = rows->status(); !status) return status.error();
-  return ScanProgress{End::complete, scan.end, may_be_trimmed};
+  return progress;
 }
 
 }  // namespace
@@ -89,15 +94,16 @@ std::optional<DeviceScan> plan_device_scan(ShardCore& core, BytesView device, By
 // NOLINTBEGIN(performance-unnecessary-value-param): a coroutine.
 awaitable<Result<ScanProgress>> scan_device(Control* control, DeviceScan scan,
                                             DeviceRecordVisitor visit, Patience patience) {
-  while (true) {
+  for (bool has_passed_erased = false;;) {
     std::function<Result<ScanProgress>(const storage::KvStore&)> step =
         [scan, visit](const storage::KvStore& store) {
           return scan_device_step(store, scan, visit);
         };
     auto reading = ask_store<Result<ScanProgress>>(control, std::move(step));
     Result<ScanProgress> progress = co_await std::move(reading);
-    if (!progress || progress->end != ScanProgress::End::timed_out || patience.over())
-      co_return progress;
+    if (!progress) co_return progress;
+    has_passed_erased = progress->has_passed_erased |= has_passed_erased;
+    if (progress->end != ScanProgress::End::timed_out || patience.over()) co_return progress;
     scan.next = progress->next;
     scan.may_be_trimmed = progress->may_be_trimmed;
   }

@@ -34,8 +34,9 @@ std::optional<DeviceScan> plan_device_scan(ShardCore& core, BytesView device, By
 struct ScanProgress {
   enum class End : std::uint8_t { complete, stopped, timed_out };
   End end = End::timed_out;
-  std::uint64_t next = 0;       // The first offset that was not consumed.
-  bool may_be_trimmed = false;  // As in DeviceScan.
+  std::uint64_t next = 0;          // The first offset that was not consumed.
+  bool may_be_trimmed = false;     // As in DeviceScan.
+  bool has_passed_erased = false;  // Set by an erased record of any device.
 };
 
 // Is copied for each step, and runs on the reader thread. Returns false to stop at this record.

@@ -42,6 +42,22 @@ void each_with_open(const DeviceTable::Rows& rows, BytesView first, const Visito
   }
 }
 
+// Returns the unseen ways, and those of the late trips that wait.
+std::vector<WatchSpan> uncounted_ways(const DeviceTable& table, BytesView device,
+                                      const TimelineRow& timeline) {
+  std::vector<WatchSpan> ways = timeline.unseen;
+  const auto row = decode_watch_row<GapsRow>(table.find({DeviceRowKind::gaps, device}));
+  for (const Gap& gap : row.gaps) {
+    for (const OpenTrip& trip : gap.trips.open) {
+      const auto joined = std::ranges::find(gap.joined.open, trip.name, &OpenTrip::name);
+      if (gap.is_filling &&
+          (joined == gap.joined.open.end() || joined->started_at != trip.started_at))
+        ways.push_back({trip.name, trip.started_at, gap.reached});
+    }
+  }
+  return ways;
+}
+
 }  // namespace
 
 template <class Row>
@@ -181,23 +197,37 @@ LeftOutSamples committed_left_out(const DeviceTable& table, BytesView device) {
   const auto timeline =
       decode_watch_row<TimelineRow>(table.find({DeviceRowKind::timeline, device}));
   LeftOutSamples left_out = timeline.left_out;
-  for (const WatchSpan& way : timeline.unseen) left_out.add_ends(way);
+  for (const WatchSpan& way : uncounted_ways(table, device, timeline)) left_out.add_ends(way);
   for (std::uint32_t number = 1; number <= timeline.waiting_rows; ++number) {
     const auto row = decode_watch_row<LateSamplesRow>(
         table.find({DeviceRowKind::late_samples, waiting_row_id(device, number)}));
     for (const LateSample& each : row.samples) left_out.add(each.at);
   }
-  const auto row = decode_watch_row<GapsRow>(table.find({DeviceRowKind::gaps, device}));
-  for (const Gap& gap : row.gaps) {
-    for (const OpenTrip& trip : gap.trips.open) {
-      const auto joined = std::ranges::find(gap.joined.open, trip.name, &OpenTrip::name);
-      if (!gap.is_filling ||
-          (joined != gap.joined.open.end() && joined->started_at == trip.started_at))
-        continue;
-      left_out.add_ends({trip.name, trip.started_at, gap.reached});
-    }
-  }
   return left_out;
+}
+
+bool is_counted_by_odometers(const DeviceTable& table, BytesView device, const AlertSet& set,
+                             MeasurementTimes::Span times) {
+  const auto trips = decode_watch_row<TripState>(table.find({DeviceRowKind::trip_state, device}));
+  for (const CompiledDefinition& trip : set.trips()) {
+    const auto has_reading = [&](const auto& each) {
+      return each.name == trip.name && each.odometer;
+    };
+    if (trip.applies_to(device) && std::ranges::none_of(trips.open, has_reading) &&
+        std::ranges::none_of(trips.parked, has_reading))
+      return false;
+  }
+  const auto timeline =
+      decode_watch_row<TimelineRow>(table.find({DeviceRowKind::timeline, device}));
+  // A full list has dropped its oldest ways.
+  if (timeline.unseen.size() >= gaps_max && times.from < timeline.unseen.front().from) return false;
+  return std::ranges::none_of(uncounted_ways(table, device, timeline), [&](const WatchSpan& way) {
+    return way.from <= times.to && way.to >= times.from;
+  });
+}
+
+MeasurementTimes committed_erased_times(const DeviceTable& table, BytesView device) {
+  return decode_watch_row<TimelineRow>(table.find({DeviceRowKind::timeline, device})).erased;
 }
 
 }  // namespace naru::broker

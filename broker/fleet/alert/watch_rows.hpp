@@ -56,5 +56,11 @@ void each_open_alerts(const DeviceTable& table, BytesView first, const OpenAlert
 void each_open_trips(const DeviceTable& table, BytesView first, const OpenTripsVisitor& visit);
 // Includes the samples that wait, and the ends of each unseen way and of each waiting late trip.
 LeftOutSamples committed_left_out(const DeviceTable& table, BytesView device);
+// Returns true if an odometer measures each trip of the device, and its trips have counted all ways
+// of this time. A late sample then changes no distance.
+bool is_counted_by_odometers(const DeviceTable& table, BytesView device, const AlertSet& set,
+                             MeasurementTimes::Span times);
+// The times of measurement that erasures of a range have covered.
+MeasurementTimes committed_erased_times(const DeviceTable& table, BytesView device);
 
 }  // namespace naru::broker

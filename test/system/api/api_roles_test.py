@@ -39,6 +39,7 @@ ROUTES_BY_ROLE = {
         GET /v1/devices/{device}/track
         GET /v1/devices/{device}/events
         GET /v1/devices/{device}/trips
+        GET /v1/devices/{device}/distance
         GET /v1/drain
         GET /v1/held-commands
         GET /v1/history

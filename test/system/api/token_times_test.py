@@ -118,7 +118,7 @@ def test_every_other_route_is_refused(broker):
     assert admitted == {
         "getLiveness", "getReadiness", "getIdentity", "getOpenApi", "getDevice", "getState",
         "getDeviceHistory", "getDeviceTrack", "listDeviceEvents", "listDeviceTrips",
-        "listCommands", "getCommand", "sendCommand", "cancelCommand"}
+        "getDeviceDistance", "listCommands", "getCommand", "sendCommand", "cancelCommand"}
 
 
 def test_no_command_is_sent_before_the_range(broker):

@@ -101,7 +101,7 @@ def read_every_route(node, device, command):
         query = queries.get(route.rpartition("/")[2])
         if route == "/v1/commands":
             query = f"sender=uid:{os.getuid()}"
-        if route.endswith(("{device}/history", "/track", "/events", "{device}/trips")):
+        if route.endswith(("{device}/history", "/track", "/events", "{device}/trips", "/distance")):
             query = f"from={MEASURED_AT - 3_600_000}"
         for each in {path.replace("{stream}", stream) for stream in streams}:
             target = re.sub("{.*?}", "door", each)

@@ -176,8 +176,11 @@ def trips(read, model):
             times = trip["started_at"], trip["ended_at"]
             line = read.get("devices/{}/track?from={}&to={}", name, *times)["geometry"]
             assert {lat for _, lat in line["coordinates"]} == {each["lat"] for each in route}
+            distance = read.get("devices/{}/distance?from={}&to={}", name, *times)
+            assert distance["status"] == "complete" and abs(distance["distance_m"] - metres) < 3
     car = max(model.of_kind("car"), key=lambda each: len(each.trips))
     assert len(read.column("devices trips", car.name)) == len(car.trips)
+    assert "positions" in read.text("devices distance", car.name)
     assert ",37.5,127\n" in read.text("devices track", car.name, "--format", "csv")
 
 

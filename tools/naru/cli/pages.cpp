@@ -41,6 +41,10 @@ Result<Json> collect_pages(ControlClient& broker, const PagedRequest& request) {
           "trips or events: " +
           member_cell(left_out, "samples"));
     }
+    if (answer->contains("reported_until") && after.empty()) {
+      print_error("the device has not reported up to the end of the range; its last report: " +
+                  time_cell(*answer, "reported_until"));
+    }
     for (const Json& element : find_member(*answer, request.name)) list.push_back(element);
     const Json next = find_member(*answer, "next");
     if (!next.is_string()) break;

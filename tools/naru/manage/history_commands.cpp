@@ -1,6 +1,6 @@
 // tools/naru/manage/history_commands.cpp
 //
-// `naru devices history`, `track`, `events` and `trips`.
+// `naru devices history`, `track`, `events`, `trips` and `distance`.
 #include <CLI/CLI.hpp>
 
 #include "broker/text/take_until.hpp"
@@ -22,7 +22,7 @@ constexpr const char* thinned_notice =
     "the result is thinned; for every point, raise --points or choose a shorter range of time";
 
 struct HistoryOptions {
-  std::string device, from, to, signals, stream;
+  std::string device, from, to, signals, stream, trip;
   std::string order = "asc", format = "geojson";
   std::optional<std::uint64_t> points;
   bool is_exhaustive = false, has_segments = false, has_flags = false;
@@ -136,6 +136,31 @@ Outcome print_device_trips(ControlClient& broker, bool json, const HistoryOption
                            {"UNDATED", "undated"}});
 }
 
+Outcome print_device_distance(ControlClient& broker, bool json, const HistoryOptions& options) {
+  auto path = history_path(options, "distance");
+  if (!path) return path.error();
+  if (!options.trip.empty()) *path += "trip=" + percent_encode(options.trip);
+  const auto answer = broker.call({.path = *path, .limit = history_time});
+  if (!answer) return answer.error();
+  print_warnings(*answer);
+  if (json) {
+    print_json(*answer);
+    return ExitCode::done;
+  }
+  Json summary = *answer;
+  summary["gaps"] = find_member(*answer, "gaps").size();
+  summary["drives"] = find_member(*answer, "drives").size();
+  print_list(Json::array({summary}),
+             {{"METRES", "distance_m"},
+              {"SOURCE", "distance_source"},
+              {"STATUS", "status"},
+              {"REPORTED UNTIL", "reported_until", time_cell},
+              {"GAPS", "gaps"},
+              {"DRIVES", "drives"}},
+             false);
+  return ExitCode::done;
+}
+
 }  // namespace
 
 void add_history_commands(CLI::App& app, Invocation& invocation) {
@@ -176,14 +201,21 @@ void add_history_commands(CLI::App& app, Invocation& invocation) {
     command->add_option("--points", options->points,
                         "Thin to this many points, from 2 to 10000 (default: 1000; for GPX and CSV "
                         "10000 from behaviour 0.4 on)");
-    command->add_option("--stream", options->stream, "Read only this stream")->check(refuse_empty);
-    command->add_flag("--exhaustive", options->is_exhaustive,
-                      "Search all later records for late uploads");
   }
   add({"events", "List a device's raised and cleared alerts", "devices events car1 --from -1d",
        with_options(print_device_events, options)});
   add({"trips", "List a device's finished trips", "devices trips car1 --from -7d",
        with_options(print_device_trips, options)});
+  CLI::App* const distance = add({"distance", "Compute how far a device has moved, as for a bill",
+                                  "devices distance car1 --from -2h --to -1h",
+                                  with_options(print_device_distance, options)});
+  add_nonempty(*distance, "--trip", "NAME", options->trip,
+               "Use this trip definition (default: one that applies to the device)");
+  for (CLI::App* const command : {history, track, distance}) {
+    command->add_option("--stream", options->stream, "Read only this stream")->check(refuse_empty);
+    command->add_flag("--exhaustive", options->is_exhaustive,
+                      "Search all later records for late uploads");
+  }
 }
 
 }  // namespace naru::tools

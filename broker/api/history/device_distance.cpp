@@ -1,0 +1,153 @@
+// broker/api/history/device_distance.cpp
+//
+// /v1/devices/DEVICE/distance: reads a device's samples for a DistanceJob, and runs that on the
+// reader thread in short steps.
+#include "broker/api/call/ask.hpp"
+#include "broker/api/history/history_routes.hpp"
+#include "broker/api/history/sample_search.hpp"
+#include "broker/fleet/alert/watch_rows.hpp"
+#include "broker/fleet/distance/distance_job.hpp"
+#include "broker/fleet/distance/distance_json.hpp"
+#include "broker/shard/shard_core.hpp"
+
+namespace naru::broker {
+namespace {
+
+struct DistancePlan {
+  DistanceQuery query;
+  bool is_defined = false;  // Cleared if no trip definition applies to the device.
+  bool has_state = false;
+};
+
+// Returns null if the name is empty and no definition applies.
+Result<const CompiledDefinition*> choose_trip(const AlertSet* set, BytesView device,
+                                              BytesView name) {
+  const CompiledDefinition* chosen = nullptr;
+  for (const CompiledDefinition& trip :
+       set != nullptr ? std::span{set->trips()} : std::span<const CompiledDefinition>{}) {
+    if (name.empty() ? !trip.applies_to(device) : trip.name != name) continue;
+    if (chosen == nullptr || (trip.odometer && !chosen->odometer)) chosen = &trip;
+  }
+  if (chosen != nullptr || name.empty()) return chosen;
+  return Error{Errc::not_found,
+               "there is no trip '" + Bytes{name.substr(0, 80)} + "'; see naru trip list"};
+}
+
+std::shared_ptr<const AlertSet> compile_usual_trip(Behaviour behaviour) {
+  const std::array trips{TripDefinition{.name = "drive", .begin = "speed > 5", .for_ms = 300'000}};
+  return AlertSet::compile({}, trips, {}, {behaviour}).value();
+}
+
+Result<DistancePlan> plan_distance(ShardCore& core, DistanceQuery query, BytesView trip_name,
+                                   Behaviour behaviour) {
+  const FleetSettings& fleet = core.settings().fleet;
+  const auto trip = choose_trip(fleet.alerts.get(), query.device, trip_name);
+  if (!trip) return trip.error();
+  query.set = *trip != nullptr ? fleet.alerts->with_only(**trip) : compile_usual_trip(behaviour);
+  query.zones = fleet.zones;
+  const DeviceTable& table = core.lanes().lane(cluster::lane_of(query.device)).devices();
+  const auto copy_row = [&](DeviceRowKind kind) {
+    const Bytes* const row = table.find({kind, query.device});
+    return row != nullptr ? *row : Bytes{};
+  };
+  query.tags_row = copy_row(DeviceRowKind::tags);
+  query.tag_history_row = copy_row(DeviceRowKind::tag_history);
+  query.erased = committed_erased_times(table, query.device);
+  const bool has_state = table.find({DeviceRowKind::state, query.device}) != nullptr;
+  return DistancePlan{std::move(query), *trip != nullptr, has_state};
+}
+
+Error distance_timeout() {
+  return {Errc::unavailable, "the range takes too long to read; choose a shorter range of time"};
+}
+
+// NOLINTBEGIN(performance-unnecessary-value-param): coroutines.
+// A parked car can be silent for days. Each further search reads only the time before the last one.
+awaitable<Result<void>> add_samples(Control* control, SampleSearch search,
+                                    std::shared_ptr<DistanceJob> job, Patience patience) {
+  constexpr WallMillis hour = 3'600'000;
+  constexpr std::array look_backs{2 * hour, 26 * hour, 8 * 24 * hour};
+  const WallMillis from = search.times.from;
+  const std::shared_ptr<SampleSearch::Findings> findings = search.findings;
+  search.take = [job](BytesView stream, const auto& samples) { job->add(stream, samples); };
+  for (std::size_t round = 0;; ++round) {
+    auto searching = search_samples(control, search, patience);
+    const Result<bool> is_complete = co_await std::move(searching);
+    if (!is_complete) co_return is_complete.error();
+    if (!*is_complete) co_return distance_timeout();
+    findings->has_passed_erased |= search.findings->has_passed_erased;
+    if (round == look_backs.size() || !findings->has_stream || search.findings->has_first_record ||
+        !job->needs_earlier(search.times.from))
+      co_return Result<void>{};
+    search.received_before = search.times.from;
+    search.times.from = from - std::min(from, look_backs.at(round));
+    search.findings = std::make_shared<SampleSearch::Findings>();
+    search.take = [job](BytesView, const auto& samples) { job->add_earlier(samples); };
+  }
+}
+
+awaitable<Result<DistanceAnswer>> run_distance_job(Control* control,
+                                                   std::shared_ptr<DistanceJob> job,
+                                                   Patience patience) {
+  using Step = Result<std::optional<DistanceAnswer>>;
+  while (!patience.over()) {
+    std::function<Step(const storage::KvStore&)> step = [job](const storage::KvStore&) -> Step {
+      const Result<bool> has_ended = job->run(2'000);
+      if (!has_ended) return has_ended.error();
+      return *has_ended ? std::optional{job->finish()} : std::nullopt;
+    };
+    auto stepping = ask_store<Step>(control, std::move(step));
+    const Step answer = co_await std::move(stepping);
+    if (!answer) co_return answer.error();
+    if (const std::optional<DistanceAnswer>& done = *answer) co_return *done;
+  }
+  co_return distance_timeout();
+}
+
+}  // namespace
+
+// GET /v1/devices/DEVICE/distance?from=&to=&trip=&stream=&exhaustive=
+Answer get_device_distance(Call call) {
+  auto search = parse_sample_search(call.request);
+  if (!search) co_return refuse(search.error());
+  const WallMillis now = call.control->wall();
+  if (search->times.to == UINT64_MAX) search->times.to = std::max(now, search->times.from);
+  DistanceQuery query;
+  query.device = search->device;
+  query.range = {search->times.from, search->times.to};
+  query.now = now;
+  Question<Result<DistancePlan>> question =
+      [query, name = text_parameter(call.request.query, "trip"),
+       behaviour = call.control->behaviour()](ShardCore& core) {
+        return plan_distance(core, query, name, behaviour);
+      };
+  auto asking = ask<Result<DistancePlan>>(call.control, call.control->shard_of(query.device),
+                                          std::move(question));
+  const Result<DistancePlan> plan = co_await std::move(asking);
+  if (!plan) co_return refuse(plan.error());
+
+  const auto job = std::make_shared<DistanceJob>(plan->query);
+  auto reading =
+      add_samples(call.control, *search, job, Patience{call.request, device_scan_seconds});
+  const Result<void> read = co_await std::move(reading);
+  if (!read) co_return refuse(read.error());
+  const SampleSearch::Findings& findings = *search->findings;
+  if (!findings.has_stream && (plan->has_state || !findings.has_rule)) {
+    co_return refuse(404,
+                     "no stream has the reports of this device; define a stream, and a rule that "
+                     "writes the reports to it with the device's id as its key");
+  }
+  auto running = run_distance_job(call.control, job, Patience{call.request, device_scan_seconds});
+  Result<DistanceAnswer> answer = co_await std::move(running);
+  if (!answer) co_return refuse(answer.error());
+  // The erasure of a whole device leaves no note of its times.
+  if (findings.is_expired || (findings.has_passed_erased && !job->has_samples()))
+    answer->status = DistanceStatus::cut;
+  std::vector<HistoryWarning> warnings = findings.list();
+  if (answer->is_odometer_behind) warnings.push_back(odometer_warning);
+  Bytes body = distance_json(plan->query, plan->is_defined, *answer);
+  co_return HttpResponse{200, with_history_warnings(std::move(body), warnings), {}};
+}
+// NOLINTEND(performance-unnecessary-value-param)
+
+}  // namespace naru::broker
