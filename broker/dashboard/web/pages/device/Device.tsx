@@ -13,6 +13,7 @@ import { Events, Trips } from "./Activity";
 import { Delivery } from "./Delivery";
 import { DeviceCommands } from "./DeviceCommands";
 import { DeviceTags } from "./DeviceTags";
+import { Distance } from "./Distance";
 import { Erase, ErasureResult, type Erasure } from "./Erase";
 import { Location } from "./Location";
 import { OpenTrips } from "./OpenTrips";
@@ -78,6 +79,7 @@ function Details({ device, state }: { device: Device; state: DeviceState }) {
         <Location device={device} range={trip || range} />
         <DeviceCommands id={device.id} usual={device.mapped_commands} />
       </div>
+      <Distance id={device.id} range={trip || range} />
       <div class="columns activity">
         <Trips id={device.id} range={range} chosen={trip} choose={setTrip} />
         <Events id={device.id} range={range} />

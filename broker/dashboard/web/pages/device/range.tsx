@@ -24,19 +24,24 @@ export function timesOf(range: Range): { from: number; to?: number } {
   return { from: Date.now() - 60_000 * Number(/^\d{1,7}$/.test(range) ? range : DEFAULT_RANGE) };
 }
 
+export function isOver(range: Range): boolean {
+  const { to } = timesOf(range);
+  return to !== undefined && to < Date.now();
+}
+
 /** Reads /v1/devices/ID/SUBJECT. A longer range costs the broker more, so it is read less often. */
 export function useRanged<T>(
   id: string | null,
   subject: string,
   range: Range,
   query: Record<string, string | number> = {},
+  read: (url: string) => Promise<T> = get,
 ): Loaded<T> {
-  const { from, to } = timesOf(range);
-  const isOver = to !== undefined && to < Date.now();
+  const { from } = timesOf(range);
   return usePoll<T>(
     id && JSON.stringify([id, range, query]),
-    () => get<T>(path(["devices", id ?? "", subject], { ...timesOf(range), ...query })),
-    isOver ? Infinity : Math.min(600_000, Math.max(3000, (Date.now() - from) / 720)),
+    () => read(path(["devices", id ?? "", subject], { ...timesOf(range), ...query })),
+    isOver(range) ? Infinity : Math.min(600_000, Math.max(3000, (Date.now() - from) / 720)),
   );
 }
 

@@ -1,0 +1,70 @@
+// The distance that a device has covered in a time range, and whether that figure is final.
+import type { VNode } from "preact";
+import { get, isOutage } from "../../api/client";
+import { asError } from "../../api/hooks";
+import { distance, moment, sentence } from "../../ui/format";
+import { Card, Facts, Warnings, When } from "../../ui/parts";
+import { isOver, timesOf, useRanged, type Range } from "./range";
+
+interface Measured {
+  to: number;
+  distance_m: number | null;
+  distance_source: string | null;
+  status: string;
+  reported_until: number | null;
+  warnings?: string[];
+}
+
+type Answer = Measured | { refusal: string };
+
+/** Returns a refusal as data, because usePoll() would repeat a failed request every 2 seconds. */
+function readDistance(url: string): Promise<Answer> {
+  return get<Measured>(url).catch((thrown: unknown) => {
+    if (isOutage(asError(thrown))) throw thrown;
+    return { refusal: asError(thrown).message };
+  });
+}
+
+function describeStatus({ status, to, reported_until }: Measured, range: Range): string {
+  if (status === "complete") return "Complete";
+  if (status === "cut") return "Cut: retention or an erasure has deleted data of this range";
+  if (status !== "waiting") return status;
+  if (reported_until === null) return "Waiting: no report yet";
+  if (reported_until >= to) return "Waiting: the device may still upload missing reports";
+  // A range that ends now is always ahead of the last report.
+  const label = timesOf(range).to === undefined ? "So far" : "Waiting";
+  return `${label}: reported until ${moment(reported_until)}`;
+}
+
+export function Distance({ id, range }: { id: string; range: Range }): VNode {
+  const loaded = useRanged(id, "distance", range, {}, readDistance);
+  const measured = loaded.data && "status" in loaded.data ? loaded.data : undefined;
+  // A range in the past is not polled.
+  const again = measured?.status === "waiting" && isOver(range) && (
+    <button type="button" onClick={loaded.reload}>
+      Check again
+    </button>
+  );
+  return (
+    <Card title="Distance" tools={again} flush>
+      <div class="body">
+        <When of={loaded}>
+          {(answer) =>
+            "refusal" in answer ? (
+              <p class="muted">{sentence(answer.refusal)}</p>
+            ) : (
+              <Facts
+                rows={[
+                  ["In this range", distance(answer.distance_m, answer.distance_source)],
+                  ["Source", answer.distance_source ?? "no odometer or positions"],
+                  ["Status", describeStatus(answer, range)],
+                ]}
+              />
+            )
+          }
+        </When>
+      </div>
+      <Warnings texts={measured?.warnings} />
+    </Card>
+  );
+}
