@@ -81,6 +81,40 @@ const char* judge_audience(const Json& claims, const std::string& audience) {
   return names_audience(*claim, audience) ? nullptr : "JWT audience does not match jwt_audience";
 }
 
+// An ID token has its client as the audience. An access token names it in azp, as in Keycloak, or
+// in client_id, as in RFC 9068 and Cognito, or in cid or appid, as in Okta and Entra ID.
+bool names_client(const Json& claims, const StaffClient& client) {
+  const std::string* const issuer = text_of(find(claims, "iss"));
+  if (client.id.empty() || issuer == nullptr || *issuer != client.issuer) return false;
+  for (const char* const name : {"azp", "client_id", "cid", "appid"}) {
+    if (const std::string* const party = text_of(find(claims, name))) return *party == client.id;
+  }
+  const Json* const audience = find(claims, "aud");
+  return audience != nullptr && names_audience(*audience, client.id);
+}
+
+const char* judge_origin(const Json& claims, const TokenRule& rule) {
+  const bool is_of_staff = names_client(claims, rule.staff);
+  if (rule.is_for_staff) return is_of_staff ? nullptr : "JWT was not issued to oidc_client_id";
+  if (is_of_staff) return "JWT is of a staff login, which grants no access over MQTT";
+  if (!rule.issuer.empty()) {
+    const std::string* const issuer = text_of(find(claims, "iss"));
+    if (issuer == nullptr || *issuer != rule.issuer) return "JWT issuer does not match jwt_issuer";
+  }
+  return judge_audience(claims, rule.audience);
+}
+
+// A provider's `sub` is often a UUID, and the audit stream must name the person.
+const std::string* find_user(const Json& claims, const TokenRule& rule) {
+  if (rule.is_for_staff && rule.username_claim == "sub") {
+    for (const char* const name : {"preferred_username", "email", "username"}) {
+      const std::string* const user = text_of(find(claims, name));
+      if (user != nullptr && !user->empty()) return user;
+    }
+  }
+  return text_of(find_claim(claims, rule.username_claim));
+}
+
 const char* judge_times(const Json& claims, WallMillis now, WallMillis& ends_at) {
   const auto skew = static_cast<WallMillis>(token_skew.count());
   const Json* const exp = find(claims, "exp");
@@ -174,17 +208,20 @@ const char* decode_token(BytesView token, TokenParts& parts) {
   return nullptr;
 }
 
+bool is_issued_to(BytesView token, const StaffClient& client) {
+  TokenParts parts;
+  if (client.id.empty() || decode_token(token, parts) != nullptr) return false;
+  const auto claims = parse_object(parts.claims);
+  return claims && names_client(*claims, client);
+}
+
 const char* judge_claims(BytesView claims, const TokenRule& rule, WallMillis now,
                          TokenClaims& found) {
   const auto object = parse_object(claims);
   if (!object) return "JWT claims are not a JSON object";
   if (const char* const why = judge_times(*object, now, found.ends_at)) return why;
-  if (!rule.issuer.empty()) {
-    const std::string* const issuer = text_of(find(*object, "iss"));
-    if (issuer == nullptr || *issuer != rule.issuer) return "JWT issuer does not match jwt_issuer";
-  }
-  if (const char* const why = judge_audience(*object, rule.audience)) return why;
-  const std::string* const user = text_of(find_claim(*object, rule.username_claim));
+  if (const char* const why = judge_origin(*object, rule)) return why;
+  const std::string* const user = find_user(*object, rule);
   const bool odd = user == nullptr || user->empty() || user->size() > limits::string_bytes ||
                    user->find('\0') != std::string::npos;
   if (odd) return "JWT has no user name in the claim set by jwt_username_claim";

@@ -27,12 +27,21 @@ struct TokenParts {
   Bytes signature;
 };
 
+// The dashboard's client at an OpenID provider. Both are empty without single sign-on.
+struct StaffClient {
+  std::string issuer, id;
+};
+
 // What the operator asks of claims.
 struct TokenRule {
   std::string issuer;    // Empty: any.
   std::string audience;  // Empty: only tokens that name no audience.
   std::string username_claim = "sub";
   ApiClaimOptions api{};
+  StaffClient staff{};
+  // If set, only the tokens of `staff` pass, whatever `issuer` and `audience` say. If not, they
+  // never do.
+  bool is_for_staff = false;
 };
 
 struct TokenClaims {
@@ -49,6 +58,8 @@ inline constexpr Millis token_skew{5'000};
 bool looks_like_token(BytesView text);
 // Nothing: it is well formed; else why not.
 const char* decode_token(BytesView token, TokenParts& parts);
+// Returns true if the token says that it was issued to this client. Nothing is verified.
+bool is_issued_to(BytesView token, const StaffClient& client);
 const char* judge_claims(BytesView claims, const TokenRule& rule, WallMillis now,
                          TokenClaims& found);
 

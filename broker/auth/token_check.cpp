@@ -13,8 +13,10 @@ TokenCheck::Verdict TokenCheck::judge(BytesView token, std::optional<BytesView> 
   if (signer == 0 && key_set_) signer = key_set_->signer_of(parts);
   if (signer == 0) {
     const bool lacks_keys = has_key_set_ && !key_set_ && parts.algorithm != TokenAlgorithm::hs256;
-    return {.why = lacks_keys ? "the keys of jwt_jwks_url have not been fetched yet"
-                              : "JWT signature matches no configured key",
+    const char* const unfetched = rule_.is_for_staff
+                                      ? "the keys of oidc_issuer have not been fetched yet"
+                                      : "the keys of jwt_jwks_url have not been fetched yet";
+    return {.why = lacks_keys ? unfetched : "JWT signature matches no configured key",
             .is_key_unknown = true,
             .lacks_keys = lacks_keys};
   }
