@@ -144,7 +144,7 @@ std::optional<HttpResponse> ApiGuard::authorize(const HttpRequest& request, cons
     return deny(request, 403,
                 principal.name +
                     " is limited to a range of time; it can only use a device's presence, state, "
-                    "history, track, events, trips and commands");
+                    "history, track, distance, events, trips and commands");
   }
   if (!principal.devices.empty() && !row.policy.suits_any_devices) {
     const Bytes limit = principal.name + " is limited to the devices '" + principal.devices + "'";

@@ -20,6 +20,7 @@
 #include "broker/config/fleet_config.hpp"
 #include "broker/config/limit_config.hpp"
 #include "broker/config/listener_config.hpp"
+#include "broker/config/login_config.hpp"
 #include "broker/config/profile.hpp"
 #include "broker/config/rule_config.hpp"
 #include "broker/config/sink_config.hpp"
@@ -54,6 +55,7 @@ enum class LogType : std::uint8_t {
 struct Config : AccessConfig,
                 LimitConfig,
                 FleetConfig,
+                LoginConfig,
                 DeliveryConfig,
                 SinkGrants,
                 AlertingConfig,

@@ -58,7 +58,7 @@ struct ListenerConfig : AccessConfig, RareListenerOptions {
 
   std::uint8_t proxy_version = 0;  // Of the PROXY protocol; 0: not spoken.
   ListenerProtocol protocol = ListenerProtocol::mqtt;
-  std::vector<std::string> websockets_origin;
+  std::vector<std::string> websockets_origin, api_origin;
 
   KeyPlaces places;
 

@@ -121,6 +121,7 @@ const std::vector<OptionRow<ListenerConfig>>& listener_options() {
     rare<&R::trusted_proxies>({.key = "trusted_proxy", .repeats = true, .help = "Address or range of a proxy, such as 10.0.0.0/24, or unix on a Unix socket. A websockets or http_api listener takes the client's address from the X-Forwarded-For of these peers only. With enable_proxy_protocol, other peers are rejected."}),
     option<&ListenerConfig::protocol>({.key = "protocol", .type = word, .default_text = "mqtt", .words = "mqtt websockets http_api", .help = "Protocol of this listener, with TLS if certfile and keyfile are set. websockets is MQTT over WebSocket. http_api serves the HTTP API to clients with a token."}),
     option<&ListenerConfig::websockets_origin>({.key = "websockets_origin", .repeats = true, .help = "Allowed WebSocket origin, such as https://fleet.example. If not set, all origins are allowed."}),
+    option<&ListenerConfig::api_origin>({.key = "api_origin", .repeats = true, .help = "Origin of a web app that may call this http_api listener from a browser, such as https://app.fleet.example. If not set, only the dashboard can."}),
     rare<&R::http_dir>({.key = "http_dir", .help = "Directory whose files a websockets listener serves to plain HTTP requests, without authentication. Hidden files and files above 4M are not served."}),
     rare<&R::bind_interface>({.key = "bind_interface", .help = "Accept connections only on this network interface, whatever its addresses are. Overrides the listener's address."}),
     rare<&R::mount_point>({.key = "mount_point", .help = "Prefix, such as flat1/, that is added to the topics and filters of this listener's clients and removed from the messages they get. ACLs and rules see the whole topic."}),
@@ -213,6 +214,8 @@ std::vector<ConfigFault> faults_of(const ListenerConfig& one) {
   if (!one.websockets_origin.empty() && one.protocol != ListenerProtocol::websockets) {
     add("websockets_origin", "websockets_origin needs 'protocol websockets' in the same listener");
   }
+  if (!one.api_origin.empty() && !one.is_api())
+    add("api_origin", "api_origin needs 'protocol http_api' in the same listener");
   for (const ConfigFault& fault : faults_of_api_listener(one)) faults.push_back(fault);
   for (const ConfigFault& fault : faults_of_tls(one)) faults.push_back(fault);
   for (const ConfigFault& fault : faults_of_proxies(one)) faults.push_back(fault);
@@ -238,9 +241,23 @@ std::optional<std::uint8_t> refused_versions(std::string_view accepted) {
   return static_cast<std::uint8_t>(refused);
 }
 
+// Returns true if a browser can send exactly this as its Origin.
+static bool is_browser_origin(std::string_view text) {
+  const std::size_t mark = text.find("://");
+  if (mark == 0 || mark == text.npos || mark + 3 == text.size()) return false;
+  const std::string_view scheme = text.substr(0, mark), host = text.substr(mark + 3);
+  return scheme.find_first_not_of("abcdefghijklmnopqrstuvwxyz") == text.npos &&
+         host.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789.-_:[]") == text.npos &&
+         !host.ends_with(scheme == "https" ? ":443" : ":80");
+}
+
 std::string fault_of_listener_text(std::string_view key, std::string_view text) {
   if (key == "mount_point" && (!mqtt::valid_topic(text) || text.starts_with("$share"))) {
     return "it must be the start of a topic, without '+' or '#'";
+  }
+  if (key == "api_origin" && !is_browser_origin(text)) {
+    return "it must be a scheme and a host in lower case, without a path or a default port, such "
+           "as https://app.fleet.example or http://localhost:5173";
   }
   if (key == "trusted_proxy") return std::string{transport::TrustedProxies{}.add(text)};
   if (key == "accept_protocol_versions" && !refused_versions(text)) {

@@ -51,9 +51,10 @@ Bytes tile_source(const Bytes& url) {
 
 }  // namespace
 
-DashboardFiles::DashboardFiles(const MapTiles& tiles)
+DashboardFiles::DashboardFiles(const MapTiles& tiles, BytesView issuer)
     : settings_(meta_element("tile-url", tiles.url) +
-                meta_element("tile-attribution", tiles.attribution)),
+                meta_element("tile-attribution", tiles.attribution) +
+                meta_element("oidc-issuer", issuer)),
       fields_(
           "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "
           "connect-src 'self'; img-src 'self' data:" +

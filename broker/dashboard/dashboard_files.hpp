@@ -17,14 +17,15 @@ struct MapTiles {
 
 class DashboardFiles {
  public:
-  explicit DashboardFiles(const MapTiles& tiles);
+  // `issuer` is that of the staff's identity provider, or empty.
+  DashboardFiles(const MapTiles& tiles, BytesView issuer);
 
   static bool has(const std::vector<Bytes>& path);
   // REQUIRES: has(request.path).
   HttpResponse answer(const HttpRequest& request) const;
 
  private:
-  Bytes settings_;  // The elements that tell the page of the tiles.
+  Bytes settings_;  // The elements that tell the page of the tiles and the provider.
   Bytes fields_;    // The security headers.
 };
 

@@ -157,15 +157,21 @@ Result<Principal> Authenticator::principal_of(const ApiToken& token, WallMillis 
                    .times = token.times};
 }
 
+bool Authenticator::lacks_key(BytesView token, WallMillis now) const {
+  const bool is_unknown = jwt_.check(token).judge(token, std::nullopt, now).is_key_unknown;
+  if (is_unknown) jwt_.on_unknown_key();
+  return is_unknown;
+}
+
 Result<Principal> Authenticator::check_jwt(BytesView token, WallMillis now, bool may_verify) {
-  const TokenCheck check = jwt_.check();
+  const TokenCheck check = jwt_.check(token);
   if (!check.is_on()) {
     return wrong_credential("this listener accepts no JWTs; set jwt_jwks_url or jwt_key_file");
   }
   const Bytes digest = sha256(token);
   const ApiClaimOptions& options = check.rule().api;
   const VerifiedJwt* const known = verified_.find(digest);
-  if (known != nullptr && now < known->expires_at && check.has(known->proof) &&
+  if (known != nullptr && now < known->principal.valid_until && check.has(known->proof) &&
       known->options == options) {
     return known->principal;
   }
@@ -178,7 +184,9 @@ Result<Principal> Authenticator::check_jwt(BytesView token, WallMillis now, bool
   TokenParts parts;
   decode_token(token, parts);
   auto principal = principal_of_claims(parts.claims, verdict.user, options);
-  if (principal) verified_.put(digest) = {*principal, verdict.ends_at, verdict.proof, options};
+  if (!principal) return principal;
+  principal->valid_until = verdict.ends_at;
+  verified_.put(digest) = {*principal, verdict.proof, options};
   return principal;
 }
 

@@ -26,13 +26,14 @@ struct Principal {
   WallMillis expires_at = 0;
   std::uint64_t records_version = 0;
   std::optional<GrantedTimes> times{};
+  WallMillis valid_until = 0;  // Of a JWT.
 };
 
 class Authenticator {
  public:
   struct JwtSource {
-    std::function<TokenCheck()> check;     // With the keys that are in force.
-    std::function<void()> on_unknown_key;  // The issuer may have added a key.
+    std::function<TokenCheck(BytesView token)> check;  // With the keys that are in force.
+    std::function<void()> on_unknown_key;              // The issuer may have added a key.
   };
 
   Authenticator(const RecordMirror& mirror, JwtSource jwt)
@@ -44,11 +45,14 @@ class Authenticator {
   // The same for a request with an AWS signature. Unless `has_body` is set, only its access key is
   // checked.
   Result<Principal> authenticate_signed(const HttpRequest& request, WallMillis now, bool has_body);
+  // Returns true if this is a JWT that says it is of a staff login. Nothing is verified.
+  bool is_of_staff(BytesView token) const { return jwt_.check(token).rule().is_for_staff; }
+  // Returns true if no key in force has signed the JWT, and asks for the issuer's newest keys.
+  bool lacks_key(BytesView token, WallMillis now) const;
 
  private:
   struct VerifiedJwt {
     Principal principal;
-    WallMillis expires_at = 0;
     std::uint64_t proof = 0;
     ApiClaimOptions options;
   };

@@ -13,6 +13,7 @@ namespace {
 constexpr Millis key_set_timeout{5'000};
 // Any client can send a token with an unknown key, and must not flood the provider through us.
 constexpr Millis urgent_interval{10'000};
+constexpr Millis discovery_interval{3'600'000};
 
 // A URL can carry a password or a key.
 std::string without_secrets(std::string url) {
@@ -21,24 +22,28 @@ std::string without_secrets(std::string url) {
   return at == std::string::npos ? url : url.erase(host, at + 1 - host);
 }
 
-Result<TokenKeys> keys_in(const HttpAnswer& response) {
+Result<BytesView> body_of(const HttpAnswer& response) {
   if (response.status == 0) return Error{Errc::io, response.fault};
   if (response.status != 200) return Error{Errc::io, "status " + std::to_string(response.status)};
   if (response.is_truncated) return Error{Errc::invalid, "the response is larger than 256 KiB"};
-  return TokenKeys::parse_key_set(response.body);
+  return BytesView{response.body};
 }
 
 }  // namespace
 
 void KeySetFetcher::start() {
-  tick();
-  for (const auto& [url, source] : sources_) {
-    while (source->is_fetching) std::this_thread::sleep_for(Millis{5});
+  for (int round = 0; round < 2; ++round) {  // A discovery document names a further URL.
+    tick();
+    for (const auto& [url, source] : sources_) {
+      while (source->is_fetching) std::this_thread::sleep_for(Millis{5});
+    }
   }
 }
 
 void KeySetFetcher::tick() {
-  const std::map<std::string, Millis> urls = gate_.key_set_urls();
+  std::map<std::string, Millis> urls = gate_.key_set_urls();
+  if (const std::string issuer = gate_.staff_issuer(); !issuer.empty())
+    urls.emplace(discovery_url(issuer), discovery_interval);
   std::erase_if(sources_, [&](const auto& each) { return !urls.contains(each.first); });
   const bool has_unknown_key = gate_.take_unknown_key();
   for (const auto& [url, interval] : urls) {
@@ -59,14 +64,28 @@ void KeySetFetcher::fetch(const std::string& url, const std::shared_ptr<Source>&
   source->is_urgent = false;
   source->is_fetching = true;
   const auto on_response = [this, url, source](const HttpAnswer& response) {
-    if (!use_response(url, response)) source->is_urgent = true;
+    const bool is_discovery = url == discovery_url(gate_.staff_issuer());
+    if (!(is_discovery ? use_provider(url, response) : use_key_set(url, response)))
+      source->is_urgent = true;
     source->is_fetching = false;
   };
   if (!caller_->ask({url, {}, key_set_timeout, on_response})) source->is_fetching = false;
 }
 
-bool KeySetFetcher::use_response(const std::string& url, const HttpAnswer& response) {
-  auto keys = keys_in(response);
+bool KeySetFetcher::use_provider(const std::string& url, const HttpAnswer& response) {
+  const Result<BytesView> body = body_of(response);
+  const Result<ProviderMetadata> provider =
+      body ? parse_provider_metadata(*body, gate_.staff_issuer()) : body.error();
+  if (!provider)
+    log(Severity::warning, "oidc_not_discovered",
+        {{"url", url}, {"reason", provider.error().text}});
+  gate_.use_provider(provider);
+  return provider.has_value();
+}
+
+bool KeySetFetcher::use_key_set(const std::string& url, const HttpAnswer& response) {
+  const Result<BytesView> body = body_of(response);
+  Result<TokenKeys> keys = body ? TokenKeys::parse_key_set(*body) : body.error();
   if (!keys) {
     log(Severity::warning, "jwks_not_fetched",
         {{"url", without_secrets(url)}, {"reason", keys.error().text}});

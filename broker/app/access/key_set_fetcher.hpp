@@ -2,6 +2,7 @@
 //
 // KeySetFetcher keeps the keys of each jwt_jwks_url current. A failed fetch leaves the previous
 // keys in force. When the provider withdraws a key, the clients that it admitted are disconnected.
+// It does the same for oidc_issuer, whose discovery document names the URL of its keys.
 //
 // start() and stop() are called on the main thread, and tick() on the housekeeper's in between.
 // Responses are handled on the HTTP caller's thread, which starts with the first fetch. Owned by
@@ -37,8 +38,9 @@ class KeySetFetcher {
   };
 
   void fetch(const std::string& url, const std::shared_ptr<Source>& source);
-  // Returns false if the response has no key set.
-  bool use_response(const std::string& url, const HttpAnswer& response);
+  // Each returns false if the response is of no use.
+  bool use_key_set(const std::string& url, const HttpAnswer& response);
+  bool use_provider(const std::string& url, const HttpAnswer& response);
 
   const Clock& clock_;
   NodeGate& gate_;

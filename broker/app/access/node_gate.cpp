@@ -110,8 +110,11 @@ Result<void> NodeGate::load(const Config& config) {
                       &rights = acl_file_of(config, listener);
     made.push_back({allows_anonymous(config, listener),
                     passwords.get(users, title("password_file", users)),
-                    {{access.jwt_issuer, access.jwt_audience, access.jwt_username_claim,
-                      static_cast<const ApiClaimOptions&>(access)},
+                    {{access.jwt_issuer,
+                      access.jwt_audience,
+                      access.jwt_username_claim,
+                      static_cast<const ApiClaimOptions&>(access),
+                      {config.oidc_issuer, config.oidc_client_id}},
                      secrets.get(secret, title("jwt_secret_file", secret)),
                      publics.get(keys, title("jwt_key_file", keys))},
                     {access.auth_http_url, access.acl_http_url, access.auth_http_timeout,
@@ -238,16 +241,47 @@ void NodeGate::install(std::shared_ptr<Doors> doors) {
     if (each.key_set_url.empty()) continue;
     each.tokens.use_key_set(key_sets_[each.key_set_url] = known[each.key_set_url]);
   }
+  if (provider_) key_sets_[provider_->jwks_uri] = known[provider_->jwks_uri];
   doors_ = std::move(doors);
+}
+
+std::string NodeGate::staff_issuer() const { return door(0).tokens.rule().staff.issuer; }
+
+void NodeGate::use_provider(Result<ProviderMetadata> provider) {
+  const std::lock_guard lock{mutex_};
+  if (provider || !provider_) provider_ = std::move(provider);
+}
+
+Result<ProviderMetadata> NodeGate::provider() const {
+  const std::lock_guard lock{mutex_};
+  if (provider_) return provider_;
+  return Error{Errc::unavailable,
+               "the identity provider cannot be used: " + provider_.error().text};
+}
+
+TokenCheck NodeGate::token_check(ListenerNumber listener, BytesView token) const {
+  TokenCheck check = door(listener).tokens;
+  if (!is_issued_to(token, check.rule().staff)) return check;
+  TokenRule rule = check.rule();
+  rule.is_for_staff = true;
+  check = {std::move(rule), nullptr, nullptr};
+  const std::lock_guard lock{mutex_};
+  const auto keys = provider_ ? key_sets_.find(provider_->jwks_uri) : key_sets_.end();
+  check.use_key_set(keys != key_sets_.end() ? keys->second : nullptr);
+  return check;
 }
 
 std::map<std::string, Millis> NodeGate::key_set_urls() const {
   std::map<std::string, Millis> urls;
   const auto all = doors();
+  const Result<ProviderMetadata> of_staff = provider();
   for (const Door& each : *all) {
-    if (each.key_set_url.empty()) continue;
-    Millis& interval = urls.try_emplace(each.key_set_url, Millis::max()).first->second;
-    interval = std::min(interval, each.key_set_refresh);
+    const std::string staff_url = of_staff && !each.is_mqtt ? of_staff->jwks_uri : "";
+    for (const std::string& url : {each.key_set_url, staff_url}) {
+      if (url.empty()) continue;
+      Millis& interval = urls.try_emplace(url, Millis::max()).first->second;
+      interval = std::min(interval, each.key_set_refresh);
+    }
   }
   return urls;
 }

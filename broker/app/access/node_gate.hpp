@@ -16,6 +16,7 @@
 #include "broker/app/access/defined_access.hpp"
 #include "broker/auth/command_keys.hpp"
 #include "broker/auth/gate.hpp"
+#include "broker/auth/openid.hpp"
 #include "broker/auth/password_file.hpp"
 #include "broker/auth/token_check.hpp"
 #include "broker/config/config_file.hpp"
@@ -58,14 +59,20 @@ class NodeGate final : public Gate {
   // Null without device_ca. It does not change after the first load().
   const std::shared_ptr<DeviceRegistry>& device_registry() const { return device_registry_; }
 
-  // Returns each jwt_jwks_url with its refresh interval.
+  // Returns oidc_issuer, or an empty string.
+  std::string staff_issuer() const;
+  // A failure leaves an earlier document in force. Both on any thread.
+  void use_provider(Result<ProviderMetadata> provider);
+  Result<ProviderMetadata> provider() const;
+  // Returns each jwt_jwks_url, and the key set of that provider, with its refresh interval.
   std::map<std::string, Millis> key_set_urls() const;
   // Returns true if a key has been withdrawn. Any thread.
   bool use_key_set(const std::string& url, TokenKeys keys);
   void note_unknown_key() const { has_seen_unknown_key_ = true; }
   // Returns true if a token with an unknown key has come since the last call.
   bool take_unknown_key() { return has_seen_unknown_key_.exchange(false); }
-  TokenCheck token_check(ListenerNumber listener) const { return door(listener).tokens; }
+  // Returns the check that an API listener applies to this token.
+  TokenCheck token_check(ListenerNumber listener, BytesView token) const;
 
   Admission admit(const Applicant& applicant) const override;
   // The answer to `later`: takes as long as it takes.
@@ -117,6 +124,7 @@ class NodeGate final : public Gate {
   mutable std::mutex mutex_;
   std::shared_ptr<const Doors> doors_ = std::make_shared<Doors>();
   std::map<std::string, std::shared_ptr<const TokenKeys>> key_sets_;  // By URL.
+  Result<ProviderMetadata> provider_{Error{Errc::unavailable, "it has not been asked yet"}};
   std::shared_ptr<const BanList> bans_;
   // Set while there are bans, so that a CONNECT takes no lock to learn that there are none.
   std::atomic<bool> has_bans_{false};

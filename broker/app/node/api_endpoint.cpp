@@ -8,6 +8,7 @@
 #include "broker/api/api.hpp"
 #include "broker/api/api_guard.hpp"
 #include "broker/api/aws/iot_data_api.hpp"
+#include "broker/api/login/staff_login.hpp"
 #include "broker/config/builtin_streams.hpp"
 #include "broker/dashboard/dashboard_files.hpp"
 #include "broker/session/front/front.hpp"
@@ -20,7 +21,8 @@ constexpr std::size_t default_api_connections = 1'024;
 Screen screen_of(const Config& config, std::shared_ptr<ApiGuard> guard) {
   std::optional<DashboardFiles> files;
   if (config.dashboard) {
-    files.emplace(MapTiles{config.dashboard_tile_url, config.dashboard_tile_attribution});
+    files.emplace(MapTiles{config.dashboard_tile_url, config.dashboard_tile_attribution},
+                  config.oidc_issuer);
   }
   return [guard = std::move(guard), files](HttpRequest& request) -> std::optional<HttpResponse> {
     if (!files || !DashboardFiles::has(request.path)) return guard->screen(request);
@@ -29,15 +31,50 @@ Screen screen_of(const Config& config, std::shared_ptr<ApiGuard> guard) {
   };
 }
 
-PublicSocket public_socket(const OpenListener& open, Screen screen) {
+PublicSocket public_socket(const Config& config, const OpenListener& open, Screen screen) {
   const std::int64_t limit = open.listener->max_connections;
   return {open.sockets.front(),
           limit <= 0 ? default_api_connections : static_cast<std::size_t>(limit),
-          [listener = open.listener] { return listener->tls(); }, std::move(screen),
-          open.listener->trusted_proxies};
+          [listener = open.listener] { return listener->tls(); },
+          std::move(screen),
+          open.listener->trusted_proxies,
+          config.listeners.at(open.listener->number).api_origin};
 }
 
 }  // namespace
+
+Authenticator ApiEndpoint::authenticator_of(ListenerNumber listener) const {
+  const auto check = [gate = gate_, listener](BytesView token) {
+    return gate->token_check(listener, token);
+  };
+  return {*mirror_, {check, [gate = gate_] { gate->note_unknown_key(); }}};
+}
+
+void ApiEndpoint::serve(const Config& config, const OpenListener& open, Control& control,
+                        const Handler& api, const std::shared_ptr<ApiGuard>& guard) {
+  Screen screen = screen_of(config, guard);
+  Handler handler = api;
+  if (config.aws_iot) {
+    screen = with_iot_data(std::move(screen), guard);
+    handler = with_iot_data(std::move(handler), guard);
+  }
+  if (config.dashboard && !config.oidc_issuer.empty()) {
+    static const SystemClock clock;
+    if (!provider_caller_) provider_caller_ = std::make_unique<HttpCaller>(clock);
+    const auto login = std::make_shared<StaffLogin>(
+        control, config, [gate = gate_] { return gate->provider(); },
+        authenticator_of(open.listener->number), *provider_caller_);
+    screen = [login, next = std::move(screen)](HttpRequest& request) {
+      return StaffLogin::has(request.path) ? login->screen(request) : next(request);
+    };
+    handler = [login, next = std::move(handler)](HttpRequest request) {
+      if (StaffLogin::has(request.path)) return login->answer(std::move(request));
+      return next(std::move(request));
+    };
+  }
+  servers_.push_back(std::make_unique<HttpServer>(
+      first_->context(), public_socket(config, open, std::move(screen)), handler, carries_file));
+}
 
 Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenListener>& listeners,
                                 const NodeGate& gate, const Shards& shards, Control& control) {
@@ -73,19 +110,12 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
   for (const OpenListener& open : listeners) {
     if (!open.is_api) continue;
     const ListenerNumber number = open.listener->number;
-    const Authenticator::JwtSource jwt{[&gate, number] { return gate.token_check(number); },
-                                       [&gate] { gate.note_unknown_key(); }};
     std::shared_ptr<ApiGuard>& guard = guards[number];
     if (!guard) {
-      guard =
-          std::make_shared<ApiGuard>(control, Authenticator{*mirror_, jwt}, config.api_request_rate,
-                                     builtin_stream_name(config, audit_events));
+      guard = std::make_shared<ApiGuard>(control, authenticator_of(number), config.api_request_rate,
+                                         builtin_stream_name(config, audit_events));
     }
-    Screen screen = screen_of(config, guard);
-    if (config.aws_iot) screen = with_iot_data(std::move(screen), guard);
-    servers_.push_back(std::make_unique<HttpServer>(
-        io, public_socket(open, std::move(screen)),
-        config.aws_iot ? with_iot_data(api, guard) : api, carries_file));
+    serve(config, open, control, api, guard);
   }
   // A single node has the records itself, so no valid token is ever turned down.
   if (config.cluster.name.empty())

@@ -12,6 +12,7 @@
 #include <memory>
 
 #include "broker/api/access/audit_log.hpp"
+#include "broker/api/access/authenticator.hpp"
 #include "broker/api/access/limited_token_feed.hpp"
 #include "broker/api/bans/ban_keeper.hpp"
 #include "broker/api/ca/provisioner.hpp"
@@ -23,9 +24,12 @@
 #include "broker/app/access/listeners.hpp"
 #include "broker/app/access/node_gate.hpp"
 #include "broker/net/http/http_server.hpp"
+#include "broker/net/http_client/http_caller.hpp"
 #include "broker/shard/loop/shards.hpp"
 
 namespace naru::broker {
+
+class ApiGuard;
 
 class ApiEndpoint {
  public:
@@ -37,6 +41,7 @@ class ApiEndpoint {
   // Called on shard 0. Each connection closes after its current response.
   void stop();
   void close() {
+    provider_caller_.reset();
     servers_.clear();
     campaigns_.reset();
   }
@@ -54,6 +59,11 @@ class ApiEndpoint {
   void send_command(Shard& shard, PublishedCommand command);
 
  private:
+  // Adds the server of one socket of an `http_api` listener.
+  void serve(const Config& config, const OpenListener& open, Control& control, const Handler& api,
+             const std::shared_ptr<ApiGuard>& guard);
+  Authenticator authenticator_of(ListenerNumber listener) const;
+
   const LocalConnect connect_;
   Shard* first_ = nullptr;
   const NodeGate* gate_ = nullptr;
@@ -65,6 +75,7 @@ class ApiEndpoint {
   std::unique_ptr<MetricHistory> history_;
   std::unique_ptr<PublishedCommands> published_;
   std::unique_ptr<Provisioner> provisioner_;          // Null without a device CA.
+  std::unique_ptr<HttpCaller> provider_caller_;       // Null without single sign-on.
   std::vector<std::unique_ptr<HttpServer>> servers_;  // The first has the Unix socket.
   std::atomic<bool> is_open_{false};
 };

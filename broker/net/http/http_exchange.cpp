@@ -102,6 +102,7 @@ awaitable<HttpExchange::Failure> HttpExchange::read_header(HttpRequest* request)
   request->headers.last_event_id = Bytes{header["Last-Event-ID"]};
   request->authorization = Bytes{header[http::field::authorization]};
   request->headers.if_none_match = Bytes{header[http::field::if_none_match]};
+  request->headers.origin = Bytes{header[http::field::origin]};
   if (request->authorization.starts_with("AWS4-")) {
     for (const auto& field : header) {
       request->headers.of_signature.emplace_back(Bytes{field.name_string()}, Bytes{field.value()});

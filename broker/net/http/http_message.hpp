@@ -46,6 +46,7 @@ struct RequestHeaders {
   // Names and values of all headers, but only of a request with an AWS signature, which covers
   // them.
   std::vector<std::pair<Bytes, Bytes>> of_signature;
+  Bytes origin{};
 };
 
 struct HttpRequest {

@@ -14,6 +14,7 @@
 #include <boost/asio/ip/tcp.hpp>
 
 #include "broker/net/http/api_socket.hpp"
+#include "broker/net/http/cors.hpp"
 #include "broker/net/http/http_exchange.hpp"
 #include "broker/net/http/no_throw.hpp"
 #include "broker/net/http/reply.hpp"
@@ -285,6 +286,8 @@ awaitable<bool> HttpServer::Acceptor::exchange(Ref self, ConnectionRef connectio
   if (!response) response = parse_target_of(request);
   if (!response && (carries_file_ == nullptr || !carries_file_(request)))
     response = http.refuse_file();
+  const Bytes cors = cors_fields(request, public_.origins);
+  if (!response && is_public()) response = answer_preflight(request, public_.origins);
   if (!response && is_public()) response = public_.screen(request);
   // An EventSource gives up at any status but 200. So it waits for a node that is starting, and a
   // reconnect that can succeed later gets an empty stream.
@@ -317,6 +320,7 @@ awaitable<bool> HttpServer::Acceptor::exchange(Ref self, ConnectionRef connectio
   }
   if (is_reconnect && (response->status == 503 || response->status == 429))
     response = {200, ": " + response->body + "\nretry: 1000\n", {}, "text/event-stream"};
+  response->fields += cors;
   const std::size_t follows = is_event_stream(*response) ? 1 : 0;
   followers_ += follows;
   auto responding = http.respond(std::move(*response), is_last || is_stopped_);

@@ -28,6 +28,7 @@ struct PublicSocket {
   std::function<std::shared_ptr<const TlsContext>()> tls;  // The context in force, or null.
   Screen screen;
   transport::TrustedProxies trusted_proxies{};
+  std::vector<Bytes> origins{};  // Of the web apps that may call it.
 };
 
 class HttpServer {

@@ -35,7 +35,7 @@ std::string text_of(Millis time) {
 struct HttpCaller::Call {
   explicit Call(HttpQuestion asked) : question(std::move(asked)), easy(curl_easy_init()) {
     NARU_CHECK(easy != nullptr);
-    headers = curl_slist_append(nullptr, "Content-Type: application/json");
+    headers = curl_slist_append(nullptr, ("Content-Type: " + question.body_type).c_str());
     headers = curl_slist_append(headers, "Expect:");  // No "100 Continue" for a few bytes.
     curl_easy_setopt(easy, CURLOPT_URL, question.url.c_str());
     curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");

@@ -31,11 +31,12 @@ struct HttpAnswer {
 
 struct HttpQuestion {
   std::string url;
-  std::string body;   // JSON, sent by POST. Without one the request is a GET.
+  std::string body;   // Sent by POST. Without one the request is a GET.
   Millis timeout{0};  // From when it is sent; it waits for its turn ten times as long at most.
   std::function<void(HttpAnswer)> done;
   std::string client{};     // Whose turn it takes.
   bool is_connect = false;  // It goes before all that are not.
+  std::string body_type = "application/json";
 };
 
 class HttpTurns {
