@@ -41,6 +41,14 @@ install_maven_packages() {
 
 install_kafka() { install_maven_packages test/kafka/pom.xml "$@"; }
 
+install_keycloak() {
+  local archive=org.keycloak:keycloak-quarkus-dist:26.7.3:tar.gz
+  [ "$(cat build/keycloak/.of 2> /dev/null)" = $archive ] && return 0
+  echo "installing: Keycloak"
+  rm -rf build/keycloak && mvn -q -B dependency:copy -Dartifact=$archive \
+    -DoutputDirectory=build/keycloak > "$LOGS/maven.log" 2>&1 && echo $archive > build/keycloak/.of
+}
+
 install_linearizability_checker() {
   local from=test/linearizability to=$PWD/build/go
   cmp -s <(cat $from/*) "$to/.of" && return 0
@@ -72,6 +80,7 @@ install_for_basic_tests() {
 install_for_all_tests() {
   install_test_packages test/packages.txt &&
     install_node_packages test/system/interop/mqttjs build/mqttjs &&
+    install_node_packages test/system/dashboard/provider build/provider &&
     install_linearizability_checker &&
     install_python_packages test/system/requirements.txt build/python --no-deps &&
     install_python_packages test/system/api/requirements.txt build/schemathesis --no-deps &&

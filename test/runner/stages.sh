@@ -195,7 +195,11 @@ stage_whole_fleet() {
   needs $RELEASE/narud $RELEASE/naru && run_pytest "$JOBS" $WHOLE_FLEET --timeout 1800
 }
 
-stage_browser() { needs $RELEASE/narud $RELEASE/naru && run_pytest $((JOBS + 1)) $BROWSER; }
+stage_browser() {
+  needs $RELEASE/narud $RELEASE/naru && run_pytest $((JOBS + 1)) $BROWSER -m 'not long'
+}
+
+stage_keycloak() { needs $RELEASE/narud && install_keycloak && run_pytest 0 $BROWSER -m long; }
 
 stage_deployment() {
   needs $RELEASE/narud $RELEASE/naru && run_pytest $((2 * JOBS)) $DEPLOYMENT -m 'not long'

@@ -48,7 +48,7 @@ class Tab:
                                               "reduced_motion": "reduce", **options})
         self.context.set_default_timeout(WAIT_MS)
         self.page = self.context.new_page()
-        self.faults, self.other_requests = [], []
+        self.faults, self.other_requests, self.other_sites = [], [], ()
         self.page.on("pageerror", lambda error: self.faults.append(str(error)))
         self.page.on("console", self._on_console)
         self.page.on("request", self._on_request)
@@ -59,8 +59,13 @@ class Tab:
 
     def _on_request(self, request):
         name = request.url.partition("#")[0].removeprefix(self.url + "/")
-        if not (name in self.FILES or name.startswith("v1/")):
+        if not (name in self.FILES or name.startswith(("v1/", *self.other_sites))):
             self.other_requests.append(request.url)
+
+    def may_visit(self, site):
+        """Permits requests to this site, and those of a single sign-on."""
+        self.other_sites += (site + "/", "login/", "?")
+        return self
 
     def log_in(self, role="admin", **fields):
         self.token = create_token(self.broker, role, **fields)

@@ -25,6 +25,9 @@ export const isReachable = new Store(true);
 /** The broker's reason for rejecting the token, or an empty string. */
 export const rejection = new Store("");
 
+/** Replaces the token of a single sign-on. Null for an API token. */
+export const renewer = new Store<{ renew(): Promise<void>; renewIfDue(): void } | null>(null);
+
 /** What the broker finds doubtful about the definition that was saved last. */
 export const doubts = new Store<string[]>([]);
 
@@ -45,25 +48,57 @@ function unreachable(): ApiError {
   return new ApiError(0, "The node does not respond.");
 }
 
-async function open(url: string, init: RequestInit, accept: string): Promise<Response> {
-  // The browser would resolve these segments, and call another route.
-  if (/\/\.\.?(\/|$)/.test(url.split("?")[0] ?? "")) {
-    throw new ApiError(400, "A browser cannot address the names . and ..; use the naru command.");
-  }
-  const credential = token.value;
-  const headers = { Authorization: `Bearer ${credential}`, Accept: accept };
-  const response = await fetch(url, { ...init, headers, credentials: "same-origin" }).catch(() => {
+async function send(url: string, init: RequestInit): Promise<Response> {
+  const response = await fetch(url, { ...init, credentials: "same-origin" }).catch(() => {
     if (init.signal?.reason === "left") throw new ApiError(0, "The page was left.");
     throw unreachable();
   });
   const isFromNaru = response.headers.get("Content-Type")?.includes("json") ?? false;
   if (response.status >= 500 && !isFromNaru) throw unreachable(); // A proxy has answered.
   isReachable.set(true);
-  if (response.ok) return response;
+  return response;
+}
+
+async function errorOf(response: Response): Promise<ApiError> {
   const { error } = (await response.json().catch(() => ({}))) as { error?: string };
-  const message = error ?? `The node answered with status ${response.status}.`;
-  if (response.status === 401 && credential === token.value) rejection.set(message);
-  throw new ApiError(response.status, message);
+  return new ApiError(
+    response.status,
+    error ?? `The node answered with status ${response.status}.`,
+  );
+}
+
+async function open(url: string, init: RequestInit, accept: string): Promise<Response> {
+  // The browser would resolve these segments, and call another route.
+  if (/\/\.\.?(\/|$)/.test(url.split("?")[0] ?? "")) {
+    throw new ApiError(400, "A browser cannot address the names . and ..; use the naru command.");
+  }
+  renewer.value?.renewIfDue();
+  let credential = token.value;
+  const attempt = () =>
+    send(url, { ...init, headers: { Authorization: `Bearer ${credential}`, Accept: accept } });
+  let response = await attempt();
+  // A refused request has done nothing, so it can be repeated.
+  if (response.status === 401 && renewer.value) {
+    if (credential === token.value) await renewer.value.renew();
+    credential = token.value;
+    response = await attempt();
+  }
+  if (response.ok) return response;
+  const error = await errorOf(response);
+  if (response.status === 401 && credential === token.value) rejection.set(error.message);
+  throw error;
+}
+
+/** Calls a step of the single sign-on, which needs no token. It may wait for the provider. */
+export async function callLogin<T>(step: string, body: object): Promise<T> {
+  const signal = AbortSignal.timeout(2 * TIMEOUT_MS);
+  const response = await send(`login/${step}`, {
+    method: "POST",
+    body: JSON.stringify(body),
+    signal,
+  });
+  if (!response.ok) throw await errorOf(response);
+  return (await response.json()) as T;
 }
 
 /** An integer that a double cannot hold becomes a string of its digits. */

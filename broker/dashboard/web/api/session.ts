@@ -2,7 +2,8 @@
 import { forgetAllDrafts } from "../drafts";
 import { replaceAddress, route } from "../router";
 import { Store } from "../store";
-import { get, path, rejection, token } from "./client";
+import { get, path, rejection, renewer, token } from "./client";
+import { askForPersonNextTime, endLogin, resumeLogin } from "./provider";
 
 const KEY = "naru.token";
 const ROLES = ["none", "viewer", "commander", "operator", "admin"];
@@ -29,10 +30,7 @@ export function may(operation: string): boolean {
   return session.value?.operations.has(operation) ?? false;
 }
 
-/** The token is kept for this tab, or with `remember` in this browser. */
-export async function logIn(secret: string, remember: boolean): Promise<void> {
-  if (!/^[!-~]+$/.test(secret)) throw new Error("A token is one word of ASCII characters.");
-  token.set(secret);
+async function loadSession(): Promise<Session> {
   const identity = await get<Omit<Session, "operations">>(path("identity"));
   const { paths } = await get<OpenApi>(path("openapi.json"));
   const rank = ROLES.indexOf(identity.commands ? "viewer" : identity.role);
@@ -45,12 +43,38 @@ export async function logIn(secret: string, remember: boolean): Promise<void> {
         (identity.commands && COMMAND_OPERATIONS.includes(each.operationId)),
     )
     .map((each) => each.operationId);
+  return { ...identity, operations: new Set(operations) };
+}
+
+/** The token is kept for this tab, or with `remember` in this browser. */
+export async function logIn(secret: string, remember: boolean): Promise<void> {
+  if (!/^[!-~]+$/.test(secret)) throw new Error("A token is one word of ASCII characters.");
+  renewer.set(null);
+  token.set(secret);
+  const loaded = await loadSession();
   (remember ? localStorage : sessionStorage).setItem(KEY, secret);
   rejection.set("");
-  session.set({ ...identity, operations: new Set(operations) });
+  session.set(loaded);
+}
+
+/** Uses the stored login of the single sign-on. */
+export async function logInAsStaff(): Promise<void> {
+  const reload = async () => {
+    const loaded = await loadSession();
+    if (renewer.value) session.set(loaded);
+  };
+  resumeLogin(() => void reload().catch(() => {}));
+  rejection.set("");
+  await reload();
 }
 
 export function logOut(): void {
+  if (renewer.value) askForPersonNextTime();
+  endSession();
+}
+
+function endSession(): void {
+  endLogin();
   for (const storage of [localStorage, sessionStorage]) {
     if (storage.getItem(KEY) === token.value) storage.removeItem(KEY);
   }
@@ -59,7 +83,7 @@ export function logOut(): void {
   session.set(null);
 }
 
-rejection.listeners.add((reason) => reason && logOut());
+rejection.listeners.add((reason) => reason && endSession());
 
 /**
  * Returns the stored token, or the one of a link #/login?token=... The link works only on loopback,
