@@ -6,8 +6,8 @@
 namespace naru::broker {
 
 template <class Step>
-auto LocalRequests::on_own_thread(Step step) {
-  return [resume = resume_, step](auto result) {
+auto LocalRequests::on_own_thread(const Step& step) {
+  return [resume = resume_, step = step](auto result) {
     resume([step, result = std::move(result)]() mutable { step(std::move(result)); });
   };
 }

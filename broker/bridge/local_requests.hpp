@@ -40,7 +40,7 @@ class LocalRequests {
  private:
   // Returns a callback for the broker, which has `step` run with its result on the core's thread.
   template <class Step>
-  auto on_own_thread(Step step);
+  auto on_own_thread(const Step& step);
   void pass_dead_letters();
   void pass_commands();
   void look_at_queue();

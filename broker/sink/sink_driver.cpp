@@ -233,7 +233,7 @@ void SinkDriver::perform(const SinkCore::Bury& bury) {
   // once it is no longer in flight.
   if (stored && !*stored) return core_.on_erased();
   storage::StreamRow row;
-  if (!stored || !storage::decode_row(**stored, row))
+  if (!stored || !storage::decode_row(stored->value_or(""), row))
     return core_.on_buried(place, stored.has_value(), host_.now());
   host_.bury(plan_.identity, row, read_at, bury,
              [this, bury, key = row.key](SinkHost::Burial outcome) {

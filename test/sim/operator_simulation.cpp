@@ -17,9 +17,9 @@ constexpr Seconds command_lifetime{36'000};
 }  // namespace
 
 OperatorSimulation::OperatorSimulation(SimOptions options)
-    : options_(options),
-      rng_(options.seed),
-      size_(options.seed / 6 % 2 == 0 ? 5 : 3),
+    : options_(std::move(options)),
+      rng_(options_.seed),
+      size_(options_.seed / 6 % 2 == 0 ? 5 : 3),
       has_names_(rng_.chance(0.5)),
       network_(machines_max, 0, rng_.fork()) {
   std::vector<cluster::NodeAt> founders;

@@ -46,7 +46,7 @@ void SimNode::make_moves(std::uint64_t id, std::uint32_t incarnation) {
   SimMoves::Node node{disk_,          horizon_, shards_,     *committer_,
                       *options_.file, id,       incarnation, recovered_.left_behind,
                       *peers_.io};
-  moves_ = std::make_unique<SimMoves>(std::move(node), options_.member, rng_.fork());
+  moves_ = std::make_unique<SimMoves>(node, options_.member, rng_.fork());
 }
 
 void SimNode::make_replication(std::uint32_t incarnation) {

@@ -167,8 +167,9 @@ void SinkCheck::check() {
   std::ranges::stable_sort(missing, std::ranges::greater{}, &Missing::may_expire_at);
   auto loss = losses_.rbegin();
   for (const Missing& each : missing) {
-    if (loss == losses_.rend() || *loss++ < each.may_expire_at)
+    if (loss == losses_.rend() || *loss < each.may_expire_at)
       return fail(*each.car, each.serial, "has not reached the sink, and is not counted as lost");
+    ++loss;
   }
 }
 
