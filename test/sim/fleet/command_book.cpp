@@ -53,7 +53,9 @@ WallMillis CommandBook::transit_max(const CommandTarget& target) const {
 
 WallMillis CommandBook::clock_lag() const {
   const std::int64_t ahead = world.servers().front()->options.clock.wall_ahead;
-  return static_cast<WallMillis>(std::max<std::int64_t>(-ahead, 0));
+  const auto lag = static_cast<WallMillis>(std::max<std::int64_t>(-ahead, 0));
+  // A node notices a step of its clock within a second.
+  return world.wall() <= started_at + 2'000 ? std::max(lag, lag_at_start) : lag;
 }
 
 bool CommandBook::is_undone(TimeSpan time) const {

@@ -98,6 +98,8 @@ class CommandBook {
   std::deque<SentCommand> commands;           // The id of commands[7] is "c7".
   std::vector<TimeSpan> releases, clearings;  // The requests that release or cancel held commands.
   WallMillis calm_at = no_event;
+  WallMillis started_at = 0,
+             lag_at_start = 0;  // Of the last start of a node of the fleet's broker.
   std::function<void(SentCommand&)> on_replied;  // Called when `replied_at` is set.
 
  private:

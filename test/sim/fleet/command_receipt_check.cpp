@@ -45,6 +45,9 @@ std::string find_guard_fault(const CommandBook& book, const SentCommand& command
       // A guard sees every acknowledged report (cluster-reference.md), and a refused one makes the
       // older values unfit (overload.md). A Pi uploads its backlog first (pi-in-a-car.md).
       if (report.answered_at == 0 || report.answered_at >= since) continue;
+      // A disk without any space cannot store that, so a restart forgets it (overload.md).
+      if (report.answer == Report::Answer::refused && report.answered_at < book.started_at)
+        continue;
       return fault + " after report " + std::to_string(serial);
     }
     const WallMillis time = latest_time_of(book, target, report);

@@ -46,8 +46,10 @@ class FleetCommands final : public Part {
   WallMillis next_event() const override { return book_.next_event(); }
 
   void on_start(Server& server) override {
-    if (!server.is_edge && (world_.has("restore") || world_.has("wrong-clock")))
-      operator_.on_start();
+    if (server.is_edge) return;
+    book_.lag_at_start = book_.clock_lag();
+    book_.started_at = world_.wall();
+    if (world_.has("restore") || world_.has("wrong-clock")) operator_.on_start();
   }
 
   // Once all have reconnected, each device must get one more command.

@@ -1,9 +1,8 @@
 // test/sim/fleet/erased_data.cpp
 #include "test/sim/fleet/erased_data.hpp"
 
-#include <charconv>
-
 #include "broker/replication/log/log_rows.hpp"
+#include "broker/text/parse_number.hpp"
 #include "storage/tables/stream_packs.hpp"
 
 namespace naru::test {
@@ -35,8 +34,8 @@ class ReportSearch {
          at = bytes.find(field, at + 1)) {
       for (std::size_t distance = 0; distance < distance_max; ++distance) {
         const BytesView text = bytes.substr(std::min(at + field.size() + distance, bytes.size()));
-        WallMillis time = 0;
-        std::from_chars(text.data(), text.data() + std::min(digits, text.size()), time);
+        const WallMillis time =
+            broker::parse_number<WallMillis>(text.substr(0, digits)).value_or(0);
         if (const auto found = serials_.find(time); found != serials_.end())
           finding = "report " + std::to_string(found->second) + " in " + std::string{place};
       }
@@ -67,12 +66,21 @@ ErasedData::ErasedData(const World& world, WallMillis its_asked_at)
         report.measured_at >= erasure.from ||
         (report.first_sent_at >= erasure.from && report.answered_at <= erasure.to);
     if (is_settled && is_covered) serials.insert(serial);
+    if (events.bridged.contains(car.id)) bridged_attempts[serial] = report.attempts;
     const bool may_have_expired =
         stream.retention_bytes != 0 ||
         report.first_sent_at + static_cast<WallMillis>(stream.retention.count()) <= world.wall();
     if (!world.has("measured-time") && report.answered_at > erasure.to && may_have_expired)
       undatable.insert(serial);
   }
+}
+
+void ErasedData::forget_resent(const DataEvents& events) {
+  std::erase_if(bridged_attempts, [&](const auto& each) {
+    if (events.at_broker(*erasure.car, each.first).attempts == each.second) return false;
+    serials.erase(each.first);
+    return may_have_late_upload = true;
+  });
 }
 
 bool ErasedData::is_in_force(const World& world) const {

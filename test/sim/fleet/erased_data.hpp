@@ -12,6 +12,8 @@ struct ErasedData {
   // Of the newest erasure. `asked_at` is the start of the request that was confirmed.
   ErasedData(const World& world, WallMillis its_asked_at);
 
+  // Call in each step. A Pi that has lost power can upload a report again, which is a new record.
+  void forget_resent(const DataEvents& events);
   // Returns false once a backup from before its end was restored; see erasure.md.
   bool is_in_force(const World& world) const;
   // Returns true if the record was stored before the erasure, and is within its range.
@@ -30,6 +32,7 @@ struct ErasedData {
   DataEvents::Erasure erasure;
   WallMillis asked_at = 0;
   std::set<std::size_t> serials;  // Of the reports that nothing may return any more.
+  std::map<std::size_t, std::uint16_t> bridged_attempts;  // By serial, at the erasure.
   // Of late reports whose values are dated by their receipt, and whose records can have expired.
   std::set<std::size_t> undatable;
   // Set if a report from the range, or from before it, can have arrived after the erasure. The

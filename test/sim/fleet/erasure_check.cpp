@@ -25,6 +25,9 @@ void ErasureCheck::read_soon(const Server& server) {
 
 void ErasureCheck::step() {
   faults_.step(world_);
+  if (world_.has("pi-power-cuts")) {
+    for (ErasedData& each : erased_) each.forget_resent(world_.events);
+  }
   if (world_.wall() >= read_at_) read_all();
   if (world_.wall() >= search_at_) search_disks();
 }
