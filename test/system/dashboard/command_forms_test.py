@@ -52,7 +52,8 @@ def test_a_suggestion_keeps_its_guard_and_no_other_payload(site, open_tab):
 
     tab.fill(Command="open", Payload="1", Guard="speed < 5", Group="doors")
     page.get_by_label("Maximum age").fill("30")
-    page.get_by_label("Expires after").select_option("1 hour")
+    tab.fill(Expires_after="1")
+    page.get_by_label("Unit").select_option("hours")
     slow = {"condition": "speed < 5", "max_age_s": 30}
     assert terms_of(send(site, tab)) == ("open", 1, slow, "doors", 3600)
     tab.fill(Command="close")
@@ -77,7 +78,8 @@ def test_a_command_is_sent_once_and_only_on_purpose(site, open_tab, join):
     tab = open_tab(site).log_in("commander", devices="car*")
     page = tab.go("fleet/car1")
     tab.fill(Command="stop", Guard="status != 'Rented'")
-    page.get_by_label("Expires after").select_option("1 hour")
+    tab.fill(Expires_after="1")
+    page.get_by_label("Unit").select_option("hours")
     page.get_by_label("Guard").focus()
     for _ in range(3):  # The key repeats.
         page.keyboard.down("Enter")

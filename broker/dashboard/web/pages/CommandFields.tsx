@@ -5,8 +5,8 @@ import type { Command, Guard } from "../api/types";
 import { useRemembered } from "../drafts";
 import { exactDuration } from "../ui/format";
 import { Field, WHOLE_NUMBER } from "../ui/forms";
+import { Lifetime } from "../ui/Lifetime";
 
-const EXPIRIES = ["60", "600", "3600", "86400"];
 const NO_GUARD = { condition: "", max_age_s: "", for_s: "", wait: "" };
 
 type Values = typeof NO_GUARD & Record<"name" | "payload" | "group" | "expires_s", string>;
@@ -109,15 +109,12 @@ export function CommandFields({ draft }: { draft: CommandDraft }): VNode {
         <Field label="Payload">
           <input class="mono" placeholder="optional JSON" {...bind("payload")} />
         </Field>
-        <Field label="Expires after">
-          <select {...bind("expires_s")}>
-            {[...new Set([...EXPIRIES, values.expires_s])].map((seconds) => (
-              <option key={seconds} value={seconds}>
-                {exactDuration(Number(seconds))}
-              </option>
-            ))}
-          </select>
-        </Field>
+        <Lifetime
+          label="Expires after"
+          name="expires_s"
+          seconds={Number(values.expires_s)}
+          set={(seconds) => draft.edit({ expires_s: String(seconds) })}
+        />
       </div>
       <div class="inline-fields guard">
         <Field label="Guard">

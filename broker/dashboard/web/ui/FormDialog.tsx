@@ -3,6 +3,7 @@ import type { VNode } from "preact";
 import { fieldsOf, useFields, type Fields } from "../api/hooks";
 import { useRemembered } from "../drafts";
 import { ConfirmDialog, Field, type WHOLE_NUMBER } from "./forms";
+import { Lifetime } from "./Lifetime";
 
 export type Values = Record<string, string>;
 
@@ -13,7 +14,8 @@ export interface Input {
   hint?: string;
   /** The first is the default. */
   choices?: string[];
-  type?: "password" | "datetime-local";
+  /** The value of a lifetime is its seconds, or empty. */
+  type?: "password" | "datetime-local" | "lifetime";
   format?: typeof WHOLE_NUMBER;
   isRequired?: boolean;
 }
@@ -47,24 +49,35 @@ function Dialog(props: Props & { first: Values; draft: Fields<Values>; onClose: 
       onClose={onClose}
     >
       <div class="stack">
-        {inputs.map(({ key, label, hint, choices, format, type = "text" }) => (
-          <Field key={key} label={label} hint={hint}>
-            {choices ? (
-              <select {...draft.bind(key)}>
-                {choices.map((word) => (
-                  <option key={word}>{word}</option>
-                ))}
-              </select>
-            ) : (
-              <input
-                type={type as "text"}
-                {...format}
-                autocomplete={type === "password" ? "new-password" : "off"}
-                {...(type === "password" ? passwords : draft).bind(key)}
-              />
-            )}
-          </Field>
-        ))}
+        {inputs.map(({ key, label, hint, choices, format, isRequired, type = "text" }) =>
+          type === "lifetime" ? (
+            <Lifetime
+              key={key}
+              name={key}
+              label={label}
+              optional={!isRequired}
+              seconds={Number(values[key])}
+              set={(seconds) => draft.set({ [key]: seconds ? String(seconds) : "" })}
+            />
+          ) : (
+            <Field key={key} label={label} hint={hint}>
+              {choices ? (
+                <select {...draft.bind(key)}>
+                  {choices.map((word) => (
+                    <option key={word}>{word}</option>
+                  ))}
+                </select>
+              ) : (
+                <input
+                  type={type as "text"}
+                  {...format}
+                  autocomplete={type === "password" ? "new-password" : "off"}
+                  {...(type === "password" ? passwords : draft).bind(key)}
+                />
+              )}
+            </Field>
+          ),
+        )}
       </div>
     </ConfirmDialog>
   );

@@ -31,6 +31,8 @@ export function Lifetime(props: {
   seconds: number;
   set: (seconds: number) => void;
   optional?: boolean;
+  /** The field of the API. */
+  name?: string;
 }): VNode {
   const id = useId();
   const [typed, setTyped] = useState(() => entryOf(props.seconds));
@@ -47,6 +49,7 @@ export function Lifetime(props: {
         <span id={id}>{props.label}</span>
         <input
           {...WHOLE_NUMBER}
+          name={props.name}
           required={!props.optional}
           placeholder={props.optional ? "never" : undefined}
           value={entry.amount}

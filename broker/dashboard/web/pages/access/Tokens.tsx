@@ -3,7 +3,6 @@ import { useState } from "preact/hooks";
 import { call, path } from "../../api/client";
 import { count, moment, zoneAt } from "../../ui/format";
 import { FormDialog, type Input, type Values } from "../../ui/FormDialog";
-import { WHOLE_NUMBER } from "../../ui/forms";
 import { Note } from "../../ui/parts";
 import { Collection } from "./Collection";
 
@@ -31,12 +30,7 @@ const ZONE = `In ${zoneAt(Date.now())}.`;
 const INPUTS: Input[] = [
   { key: "name", label: "Name", isRequired: true },
   { key: "role", label: "Role", choices: ["viewer", "commander", "operator", "admin"] },
-  {
-    key: "expires_s",
-    label: "Expires after (s)",
-    hint: "A day has 86400. Empty means never.",
-    format: WHOLE_NUMBER,
-  },
+  { key: "expires_s", label: "Expires after", type: "lifetime" },
   { key: "devices", label: "Only the devices", hint: "A pattern, such as car-*." },
   { key: "commands", label: "Only the commands", hint: "Names, separated by commas." },
   { key: "groups", label: "With the command groups" },
