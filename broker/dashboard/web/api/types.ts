@@ -9,6 +9,14 @@ export interface ClusterAnswer {
   missing_lanes?: number;
 }
 
+export interface Usage {
+  disk_percent: number;
+  memory_bytes: number;
+  cpu_percent: number;
+  connections: number;
+  sync_us_p99: number;
+}
+
 export interface Status {
   node: { id: string; version: string; uptime_s: number };
   health: "green" | "red";
@@ -20,6 +28,7 @@ export interface Status {
   subscriptions: number;
   commands: { open: number };
   listeners: { address: string; port: number; protocol?: string }[];
+  usage?: Usage;
   cluster?: JsonObject;
   bridges?: { name: string; connected: boolean; state: string }[];
 }
@@ -250,6 +259,7 @@ export interface Member {
   witness?: boolean;
   name?: string;
   version?: string;
+  usage?: Usage;
 }
 
 export interface Members {

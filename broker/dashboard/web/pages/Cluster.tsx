@@ -2,15 +2,18 @@ import type { VNode } from "preact";
 import { call, get, path } from "../api/client";
 import { useGet, usePoll } from "../api/hooks";
 import { may } from "../api/session";
-import type { Drain, Lane, Member, Members } from "../api/types";
-import { count, sentence } from "../ui/format";
+import type { Drain, Lane, Member, Members, Status } from "../api/types";
+import { count, roughDuration, sentence } from "../ui/format";
 import { ConfirmButton } from "../ui/forms";
-import { Badge, Card, Empty, Facts, Note, PageHead, Progress, When } from "../ui/parts";
+import { Badge, Card, Facts, Note, PageHead, Progress, useIsUncertain, When } from "../ui/parts";
+import { NodeUsage, UsageLegend } from "./NodeUsage";
 
 const COLORS = 6; // series-0 to series-5 in style.css.
 
 interface View extends Members {
   lanes: Lane[];
+  /** Set if the node is not a member of a cluster. */
+  alone?: Status;
 }
 
 async function load(): Promise<View> {
@@ -18,7 +21,8 @@ async function load(): Promise<View> {
     get<Members>(path("nodes")),
     get<{ lanes: Lane[] }>(path("lanes")),
   ]);
-  return { ...members, lanes };
+  const alone = members.nodes.length === 0 ? await get<Status>(path("status")) : undefined;
+  return { ...members, lanes, alone };
 }
 
 function colorOf(view: View, node: number): string {
@@ -68,16 +72,20 @@ function NodeCard({ view, member }: { view: View; member: Member }) {
   const { number, state, replicas } = member;
   const isReached = state === "self" || member.linked;
   const inSync = isReached ? view.lanes.filter((lane) => lane.in_sync?.includes(number)).length : 0;
+  const isStale = useIsUncertain();
+  // The link to a node that hangs stays open for a while, with its last figures.
+  const responds = isReached && ["self", "alive"].includes(state);
   const badges = (
     <>
       {state === "self" && <Badge state="this node" />}
       {member.witness && <Badge state="witness" />}
-      <Badge state={state === "self" ? "alive" : state} />
+      <Badge state={isStale ? "unknown" : state === "self" ? "alive" : state} />
     </>
   );
   return (
     <Card title={`Node ${number}`} tools={badges}>
       <div class="stack">
+        <NodeUsage usage={responds ? member.usage : undefined} />
         <Facts
           rows={[
             ["Name", member.name],
@@ -99,6 +107,29 @@ function NodeCard({ view, member }: { view: View; member: Member }) {
         {isReached && <DrainControl view={view} node={number} />}
       </div>
     </Card>
+  );
+}
+
+function SingleNode({ status }: { status: Status }) {
+  return (
+    <>
+      <Card title="This node">
+        <div class="stack">
+          <NodeUsage usage={status.usage} />
+          <Facts
+            rows={[
+              ["Version", status.node.version],
+              ["Running for", roughDuration(status.node.uptime_s)],
+            ]}
+          />
+        </div>
+      </Card>
+      <UsageLegend />
+      <Note tone="plain">
+        This node runs alone. Three nodes with a <code>cluster</code> section keep every message on
+        three disks. To try that on one machine, run <code>deploy/cluster.sh</code>.
+      </Note>
+    </>
   );
 }
 
@@ -167,31 +198,29 @@ export function Cluster(): VNode {
     <>
       <PageHead title="Cluster" />
       <When of={loaded}>
-        {(view) =>
-          view.nodes.length === 0 ? (
-            <div class="card">
-              <Empty title="This node runs alone">
-                Three nodes with a <code>cluster</code> section keep every message on three disks.
-                To try that on one machine, run <code>deploy/cluster.sh</code>.
-              </Empty>
-            </div>
-          ) : (
-            <>
-              {view.problems.map((problem) => (
-                <Note key={problem} tone="bad">
-                  {sentence(problem)}
-                </Note>
-              ))}
-              <Replication view={view} />
-              <div class="nodes">
-                {view.nodes.map((member) => (
-                  <NodeCard key={member.number} view={view} member={member} />
-                ))}
-              </div>
-              <Lanes view={view} />
-            </>
-          )
-        }
+        {(view) => (
+          <>
+            {(view.alone ?? view).problems.map((problem) => (
+              <Note key={problem} tone="bad">
+                {sentence(problem)}
+              </Note>
+            ))}
+            {view.alone ? (
+              <SingleNode status={view.alone} />
+            ) : (
+              <>
+                <div class="nodes">
+                  {view.nodes.map((member) => (
+                    <NodeCard key={member.number} view={view} member={member} />
+                  ))}
+                </div>
+                <UsageLegend />
+                <Replication view={view} />
+                <Lanes view={view} />
+              </>
+            )}
+          </>
+        )}
       </When>
     </>
   );
