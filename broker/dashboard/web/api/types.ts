@@ -175,6 +175,9 @@ export interface Payload {
 
 export interface StreamRecord extends Payload {
   key: string;
+  lane: number;
+  offset: number;
+  part?: number;
   received_at: number;
   topic: string;
   rule?: string;

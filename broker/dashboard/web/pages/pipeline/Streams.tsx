@@ -2,17 +2,17 @@
 import type { VNode } from "preact";
 import { getOrNull, path } from "../../api/client";
 import { editDefinition } from "../../api/definitions";
-import { useFields, useGet, usePoll, type Read } from "../../api/hooks";
+import { useFields, useGet, usePoll } from "../../api/hooks";
 import { may } from "../../api/session";
-import type { JsonObject, RecordPage, Stream } from "../../api/types";
+import type { JsonObject, Stream } from "../../api/types";
 import { href, navigate, route, useParameter } from "../../router";
 import { useStore } from "../../store";
-import { linesOf, localTime, moment, payloadText, shorten, zoneAt } from "../../ui/format";
+import { linesOf, localTime, zoneAt } from "../../ui/format";
 import { FormDialog, type Input } from "../../ui/FormDialog";
-import { Field, FilterForm, usePager } from "../../ui/forms";
-import { Card, Empty, PageHead, Table, When } from "../../ui/parts";
+import { Field, FilterForm } from "../../ui/forms";
+import { PageHead } from "../../ui/parts";
+import { Records } from "./Records";
 
-const PAGE = 50;
 const LIMITS: Input[] = [
   { key: "retention", label: "Retention", hint: "Older records are deleted, at once. Such as 7d." },
   {
@@ -67,65 +67,6 @@ function Selection() {
   );
 }
 
-/** Skips the empty pages that a key can cause. */
-async function loadRecords(
-  read: Read,
-  name: string,
-  query: Record<string, string>,
-): Promise<RecordPage> {
-  const page = await read<RecordPage>(
-    path(["streams", name, "records"], { ...query, limit: PAGE }),
-  );
-  const goesOn = page.records.length === 0 && page.more && page.cursor !== query.from;
-  return goesOn ? loadRecords(read, name, { ...query, from: page.cursor }) : page;
-}
-
-function Records({ name }: { name: string }) {
-  const [key] = useParameter("key");
-  const [start] = useParameter("from", "earliest");
-  const [to] = useParameter("to");
-  const pager = usePager("records", JSON.stringify([key, start, to]));
-  const query = { key, from: pager.after ?? start, to };
-  const page = usePoll(JSON.stringify(query), (read) => loadRecords(read, name, query), 5000);
-  return (
-    <Card title="Records" tools={<small>The records of one key are in order.</small>} flush>
-      <When of={page}>
-        {({ records, more, cursor }) => (
-          <>
-            {records.length === 0 ? (
-              pager.empty(<Empty brief title="No record matches." />)
-            ) : (
-              <Table wraps columns={["Received", "Key", "Payload"]}>
-                {records
-                  .toSorted((a, b) => a.received_at - b.received_at)
-                  .map((record, index) => (
-                    <tr key={index}>
-                      <td>{moment(record.received_at)}</td>
-                      <td>
-                        <span class="name" title={record.key}>
-                          {record.key}
-                        </span>
-                      </td>
-                      <td class="text mono">
-                        {shorten(payloadText(record), 2000)}
-                        {record.note && (
-                          <p class="detail">
-                            {record.rule}: {record.note_text}
-                          </p>
-                        )}
-                      </td>
-                    </tr>
-                  ))}
-              </Table>
-            )}
-            {pager.controls(more ? cursor : null)}
-          </>
-        )}
-      </When>
-    </Card>
-  );
-}
-
 export function Streams({ name }: { name?: string }): VNode {
   const streams = useGet<{ streams: Stream[] }>(path("streams"), 10_000).data?.streams ?? [];
   const { query } = useStore(route);
@@ -148,7 +89,7 @@ export function Streams({ name }: { name?: string }): VNode {
       {name && (
         <>
           <Selection key={query.toString()} />
-          <Records name={name} />
+          <Records key={`${name}?${query.toString()}`} stream={name} />
         </>
       )}
     </>
