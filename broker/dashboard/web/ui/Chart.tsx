@@ -1,10 +1,11 @@
-// A chart of values over time. The heading shows the newest value, or the one under the pointer.
+// A chart of values over time. The heading shows the newest value, or the one at a cursor.
 import type { VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import { useStore } from "../store";
 import { color, theme } from "../theme";
 import { clock, count, day, measure, moment, shortNumber } from "./format";
+import "./Chart.css";
 
 export interface Series {
   label: string;
@@ -20,6 +21,8 @@ interface Props {
   /** Parallel to the first series: its value where that is an outlier. */
   outliers?: (number | null)[];
   fromZero?: boolean;
+  /** Marks this time, and shows the last value up to it. The pointer takes precedence. */
+  cursor?: number | null;
 }
 
 const HEIGHT = 140;
@@ -61,7 +64,14 @@ function optionsOf(lines: number, fromZero: boolean, onHover: (at: number | null
   } satisfies Partial<uPlot.Options>;
 }
 
-export function Chart({ title, unit, times, series, outliers, fromZero = false }: Props): VNode {
+/** The time axis covers at least a minute. */
+function spanOf(times: number[]): { min: number; max: number } {
+  const end = times.at(-1) ?? Date.now();
+  return { min: Math.min(times[0] ?? end, end - 60_000), max: end };
+}
+
+export function Chart(props: Props): VNode {
+  const { title, unit, times, series, outliers, fromZero = false, cursor = null } = props;
   const box = useRef<HTMLDivElement>(null);
   const [plot, setPlot] = useState<uPlot>();
   const [hovered, setHovered] = useState<number | null>(null);
@@ -84,19 +94,25 @@ export function Chart({ title, unit, times, series, outliers, fromZero = false }
     if (!plot) return;
     const values = series.map((each) => each.values);
     plot.setData([times, ...values, outliers ?? times.map(() => null)]);
-    const end = times.at(-1) ?? Date.now();
-    plot.setScale("x", { min: Math.min(times[0] ?? end, end - 60_000), max: end });
+    plot.setScale("x", spanOf(times));
   }, [plot, times, series, outliers]);
+  useEffect(() => {
+    const { min, max } = spanOf(times);
+    const share = cursor === null ? NaN : (cursor - min) / (max - min);
+    plot?.over.classList.toggle("has-cursor", share >= 0 && share <= 1);
+    plot?.over.style.setProperty("--cursor", `${100 * share}%`);
+  }, [plot, times, cursor]);
 
-  const index = hovered ?? times.length - 1;
+  const pointed = hovered ?? (cursor === null ? null : times.findLastIndex((at) => at <= cursor));
+  const index = pointed ?? times.length - 1;
   const marked = outliers?.filter((value) => value !== null).length ?? 0;
   return (
     <figure class="chart" aria-label={title}>
       <figcaption>
         <div class="row between">
           <span class="name muted">{title}</span>
-          {hovered !== null && <small>{moment(times[index] ?? 0)}</small>}
-          {hovered === null && marked > 0 && <small class="mark">{count(marked, "outlier")}</small>}
+          {pointed !== null && index >= 0 && <small>{moment(times[index] ?? 0)}</small>}
+          {pointed === null && marked > 0 && <small class="mark">{count(marked, "outlier")}</small>}
         </div>
         <div class="row">
           {series.map(({ label, values }, line) => (
