@@ -194,6 +194,7 @@ def test_erasure_needs_the_id_and_an_empty_range_erases_nothing(site, open_tab, 
     tab = open_tab(site).log_in()
     page = tab.go("fleet/car1")
     dialog = page.get_by_role("dialog")
+    tab.button("Actions").click()
     tab.button("Erase").click()
     tab.fill(Device_id="car2")
     expect(dialog.get_by_role("button", name="Erase")).to_be_disabled()
@@ -209,6 +210,7 @@ def test_erasure_needs_the_id_and_an_empty_range_erases_nothing(site, open_tab, 
     tab.confirm("Erase")
     expect(tab.card("Trips")).to_contain_text("No finished trips")
 
+    tab.button("Actions").click()
     tab.button("Erase").click()
     tab.fill(Device_id="car1")
     tab.confirm("Erase")

@@ -69,6 +69,7 @@ def test_an_erasure_reports_what_is_left(site, open_tab):
         ("car1", False, "Not erased: other keys"),
     ):
         page = tab.go(f"fleet/{device}")
+        tab.button("Actions").click()
         tab.button("Erase").click()
         tab.fill(Device_id=device)
         page.get_by_label("other keys").set_checked(any_key)

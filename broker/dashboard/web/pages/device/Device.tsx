@@ -1,27 +1,30 @@
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
 import { getOrNull, path } from "../../api/client";
 import { usePoll } from "../../api/hooks";
 import { may } from "../../api/session";
 import type { Device, DeviceState } from "../../api/types";
-import { lastAddress, useParameter } from "../../router";
+import { useParameter } from "../../router";
+import { Store } from "../../store";
 import { moment, words } from "../../ui/format";
-import { useDeviceName } from "../../ui/names";
-import { DeviceLink, Empty, Facts, PageHead, PresenceBadge, Time, When } from "../../ui/parts";
+import { Card, DeviceLink, Empty, Facts, Time, When } from "../../ui/parts";
 import { OpenAlerts } from "../alerts/OpenAlerts";
 import { Events, Trips } from "./Activity";
 import { Delivery } from "./Delivery";
 import { DeviceCommands } from "./DeviceCommands";
 import { DeviceTags } from "./DeviceTags";
 import { Distance } from "./Distance";
-import { Erase, ErasureResult, type Erasure } from "./Erase";
+import { ErasureResult, type Erasure } from "./Erase";
+import { Head } from "./Head";
 import { Location } from "./Location";
 import { OpenTrips } from "./OpenTrips";
 import { Presence } from "./Presence";
 import { DEFAULT_RANGE, RangePicker, timesOf } from "./range";
 import { Signals } from "./Signals";
 import { State } from "./State";
+import { Summary } from "./Summary";
 import { LastRefusal, NearDevices } from "./Trouble";
+import "./Device.css";
 
 async function load(id: string): Promise<{ device: Device; state: DeviceState } | null> {
   const [device, state] = await Promise.all([
@@ -31,6 +34,28 @@ async function load(id: string): Promise<{ device: Device; state: DeviceState } 
   return device && state && { device, state };
 }
 
+function Connection({ device }: { device: Device }) {
+  const reason = device.disconnect_reason;
+  const isLorawan = device.protocol === "lorawan";
+  const mqtt = isLorawan ? null : device.protocol;
+  return (
+    <Card title="Connection">
+      <Facts
+        rows={[
+          ["Connected", isLorawan ? null : <Time at={device.connected_at} />],
+          ["Last seen", device.connected ? "now" : <Time at={device.last_seen} />],
+          ["Disconnected by", reason && words(reason)],
+          ["Gateway", device.gateway && <DeviceLink id={device.gateway} />],
+          ["Address", device.address],
+          ["MQTT", mqtt],
+          ["User", mqtt && (device.identity ?? "anonymous")],
+          ["Node", device.node],
+        ]}
+      />
+    </Card>
+  );
+}
+
 function Details({ device, state }: { device: Device; state: DeviceState }) {
   const [range, setRange] = useParameter("range", DEFAULT_RANGE);
   const [trip, setTrip] = useParameter("trip");
@@ -38,29 +63,11 @@ function Details({ device, state }: { device: Device; state: DeviceState }) {
     setTrip("");
     setRange(chosen);
   };
-  const name = useDeviceName(device.id, device.tags);
-  const reason = device.disconnect_reason;
-  const isLorawan = device.protocol === "lorawan";
-  const mqtt = isLorawan ? null : device.protocol;
+  // eslint-disable-next-line react-hooks/exhaustive-deps -- Another track ends the replay.
+  const cursor = useMemo(() => new Store<number | null>(null), [trip, range]);
   return (
     <>
-      <div class="card body">
-        <Facts
-          rows={[
-            ["Id", name === device.id ? null : <bdi>{device.id}</bdi>],
-            ["Connected", isLorawan ? null : <Time at={device.connected_at} />],
-            ["Last seen", device.connected ? "now" : <Time at={device.last_seen} />],
-            ["Disconnected by", reason && words(reason)],
-            ["Gateway", device.gateway && <DeviceLink id={device.gateway} />],
-            ["Address", device.address],
-            ["MQTT", mqtt],
-            ["User", mqtt && (device.identity ?? "anonymous")],
-            ["Node", device.node],
-          ]}
-        />
-      </div>
-      <OpenAlerts limit={10} device={device.id} />
-      <OpenTrips id={device.id} />
+      <Summary device={device} state={state} />
       <div class="row">
         <RangePicker range={range} set={chooseRange} />
         {trip && (
@@ -76,18 +83,21 @@ function Details({ device, state }: { device: Device; state: DeviceState }) {
         )}
       </div>
       <div class="columns device">
-        <Location device={device} range={trip || range} />
+        <Location device={device} range={trip || range} cursor={cursor} />
         <DeviceCommands id={device.id} usual={device.mapped_commands} />
       </div>
+      <Signals id={device.id} range={trip || range} state={state} cursor={cursor} />
+      <OpenAlerts limit={10} device={device.id} />
+      <OpenTrips id={device.id} />
       <Distance id={device.id} range={trip || range} />
       <div class="columns activity">
         <Trips id={device.id} range={range} chosen={trip} choose={setTrip} />
         <Events id={device.id} range={range} />
       </div>
-      <Signals id={device.id} range={trip || range} state={state} />
       <div class="columns">
         <State id={device.id} state={state} />
         <div class="stack">
+          <Connection device={device} />
           <DeviceTags id={device.id} />
           <Delivery id={device.id} />
           {may("readStream") && <Presence id={device.id} />}
@@ -103,18 +113,9 @@ export function DevicePage({ id }: { id: string }): VNode {
   const [erasures, setErasures] = useState<Erasure[]>([]);
   const erasure = erasures.at(-1);
   const device = loaded.data?.device;
-  const name = useDeviceName(id, device?.tags ?? {});
   return (
     <>
-      <PageHead
-        title={name}
-        parent={["Fleet", lastAddress("fleet")]}
-        badge={device && <PresenceBadge device={device} />}
-      >
-        {may("eraseDevice") && (
-          <Erase id={id} onErased={(next) => setErasures([...erasures, next])} />
-        )}
-      </PageHead>
+      <Head id={id} device={device} onErased={(next) => setErasures([...erasures, next])} />
       {erasure && <ErasureResult {...erasure} />}
       <LastRefusal id={id} device={device} />
       <When of={loaded}>

@@ -43,12 +43,12 @@ export function ErasureResult({ known, erased = {}, left = [] }: Erasure): VNode
   );
 }
 
-interface Props {
+export function EraseDialog(props: {
   id: string;
   onErased: (erasure: Erasure) => void;
-}
-
-function EraseDialog({ id, onErased, onClose }: Props & { onClose: () => void }) {
+  onClose: () => void;
+}): VNode {
+  const { id, onErased, onClose } = props;
   const { values, set, bind } = useFields({ scope: "all", from: "", to: "", typed: "" });
   const isWhole = values.scope === "all";
   const [anyKey, setAnyKey] = useState(false);
@@ -103,17 +103,5 @@ function EraseDialog({ id, onErased, onClose }: Props & { onClose: () => void })
         </Field>
       </div>
     </ConfirmDialog>
-  );
-}
-
-export function Erase(props: Props): VNode {
-  const [isOpen, setOpen] = useState(false);
-  return (
-    <>
-      <button type="button" onClick={() => setOpen(true)}>
-        Erase
-      </button>
-      {isOpen && <EraseDialog {...props} onClose={() => setOpen(false)} />}
-    </>
   );
 }

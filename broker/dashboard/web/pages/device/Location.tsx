@@ -1,14 +1,16 @@
-// A device's position, and its track in a time range.
+// A device's position, and its track in a time range, which can be replayed.
 import type { VNode } from "preact";
-import { useMemo } from "preact/hooks";
+import { useCallback, useMemo } from "preact/hooks";
 import { getText, path } from "../../api/client";
 import { useAction } from "../../api/hooks";
-import type { Device, LonLat } from "../../api/types";
+import type { Device, LonLat, Position } from "../../api/types";
 import { VehicleMap } from "../../map/VehicleMap";
+import { useStore } from "../../store";
 import { download } from "../../ui/download";
 import { number } from "../../ui/format";
 import { Card, Empty, Failure, Note, Time, Warnings } from "../../ui/parts";
-import { timesOf, useRanged, type Range } from "./range";
+import { timesOf, useRanged, type Cursor, type Range } from "./range";
+import { Replay } from "./Replay";
 
 const DOWNLOAD_POINTS = 10_000;
 const TRUNCATED = "The track is incomplete. Choose a shorter range.";
@@ -16,7 +18,7 @@ const FORMATS = { GeoJSON: "application/geo+json", GPX: "application/gpx+xml", C
 
 interface Track {
   geometry: { coordinates: LonLat[] };
-  properties: { truncated?: boolean };
+  properties: { times: number[]; truncated?: boolean };
   warnings?: string[];
 }
 
@@ -56,11 +58,35 @@ function Downloads({ id, range }: { id: string; range: Range }) {
   );
 }
 
-export function Location({ device, range }: { device: Device; range: Range }): VNode {
-  const { id, connected, position } = device;
+/** Keeps the last point of each time, because a replay could not step between equal times. */
+function positionsOf(track?: Track): Position[] {
+  const times = track?.properties.times ?? [];
+  return (track?.geometry.coordinates ?? [])
+    .map(([lon, lat], point) => ({ lon, lat, at: times[point] ?? 0 }))
+    .filter(({ at }, point) => at !== times[point + 1]);
+}
+
+export function Location(props: { device: Device; range: Range; cursor: Cursor }): VNode {
+  const { device, range, cursor } = props;
+  const { id, connected } = device;
   const { data, error } = useRanged<Track>(id, "track", range, { points: 2000 });
   const track = data?.geometry.coordinates.length ? data.geometry.coordinates : undefined;
   const isLive = timesOf(range).to === undefined;
+  const positions = useMemo(() => positionsOf(data), [data]);
+  const time = useStore(cursor);
+  const point =
+    time === null
+      ? null
+      : Math.max(
+          0,
+          positions.findLastIndex(({ at }) => at <= time),
+        );
+  const moveTo = useCallback(
+    (next: number | null) => cursor.set(next === null ? null : (positions[next]?.at ?? null)),
+    [cursor, positions],
+  );
+  const replayed = point === null ? undefined : positions[point];
+  const position = replayed ?? device.position;
   const vehicles = useMemo(
     () => (position ? [{ id, connected, ...position }] : []),
     [id, connected, position],
@@ -75,7 +101,7 @@ export function Location({ device, range }: { device: Device; range: Range }): V
       >
         {position.lat.toFixed(5)}, {position.lon.toFixed(5)} ↗
       </a>{" "}
-      · <Time at={position.at} />
+      · {replayed ? "replay" : <Time at={position.at} />}
     </small>
   );
   return (
@@ -86,12 +112,15 @@ export function Location({ device, range }: { device: Device; range: Range }): V
           track={track}
           focus={track}
           subject={track && range}
-          follows={isLive}
+          follows={isLive || Boolean(replayed)}
         />
       ) : (
         <Empty title="No position">
           The device has not reported <code>lat</code> and <code>lon</code>.
         </Empty>
+      )}
+      {(positions.length > 1 || point !== null) && (
+        <Replay times={positions.map(({ at }) => at)} point={point} moveTo={moveTo} />
       )}
       {data?.properties.truncated && <Note tone="warn">{TRUNCATED}</Note>}
       <Warnings texts={data?.warnings} />

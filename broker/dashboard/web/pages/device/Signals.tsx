@@ -1,22 +1,21 @@
 // Charts of a device's numeric fields: its history, continued with its state.
-import type { VNode } from "preact";
+import type { ComponentProps, VNode } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import type { DeviceState, Json } from "../../api/types";
 import { useParameter } from "../../router";
+import { useStore } from "../../store";
 import { Chart } from "../../ui/Chart";
 import { leaves } from "../../ui/format";
 import { Card, Note, Warnings } from "../../ui/parts";
 import { findOutliers } from "./outliers";
-import { timesOf, useRanged, type Range } from "./range";
+import { timesOf, useRanged, type Cursor, type Range } from "./range";
+import { NOT_A_SIGNAL } from "./signalNames";
 
 const WINDOW_MS = 600_000;
 const POINTS = 1500;
 const SHOWN_MAX = 16;
 const SHOWN_AT_FIRST = 6;
 const FIELDS_MAX = 100;
-// These are numbers, but their charts say nothing.
-const NOT_A_SIGNAL =
-  /(^|[._])(at|ts|time|timestamp|seq|id|imei|iccid|imsi|vin|year|lat|latitude|lon|lng|long|longitude)$/i;
 
 type Point = [at: number, value: number];
 type Points = Map<string, Point[]>;
@@ -36,11 +35,17 @@ function withState(points: Points, state: DeviceState): Points {
   );
 }
 
+/** A move of the cursor renders only this part, so the chart keeps its data and is not redrawn. */
+function FollowingChart(props: Omit<ComponentProps<typeof Chart>, "cursor"> & { cursor: Cursor }) {
+  return <Chart {...props} cursor={useStore(props.cursor)} />;
+}
+
 function Signal(props: {
   name: string;
   past?: [number, Json][];
   live: Point[];
   range: Range;
+  cursor: Cursor;
   isLoaded: boolean;
   isThinned?: boolean;
 }) {
@@ -59,7 +64,8 @@ function Signal(props: {
   }
   const values = points.map(([, value]) => value);
   return (
-    <Chart
+    <FollowingChart
+      cursor={props.cursor}
       title={name}
       times={points.map(([at]) => at)}
       series={[{ label: name, values }]}
@@ -72,10 +78,12 @@ export function Signals({
   id,
   state,
   range,
+  cursor,
 }: {
   id: string;
   state: DeviceState;
   range: Range;
+  cursor: Cursor;
 }): VNode | null {
   const [live, setLive] = useState<Points>(new Map());
   useEffect(() => setLive((points) => withState(points, state)), [state]);
@@ -139,6 +147,7 @@ export function Signals({
               name={name}
               past={past.get(name)}
               range={range}
+              cursor={cursor}
               isLoaded={history.data !== undefined && !history.error}
               isThinned={history.data?.thinned}
               live={live.get(name) ?? []}

@@ -28,7 +28,7 @@ export function LastRefusal({ id, device }: { id: string; device?: Device }): VN
   const hasConnectedSince = at < (device?.connected_at ?? 0);
   return (
     <Note tone={hasConnectedSince ? "plain" : "warn"}>
-      <strong>A connection with this id was refused</strong> at {moment(at)}.{" "}
+      <strong>A connection with this id was refused</strong> at {moment(at)}. The reason then:{" "}
       <bdi>{sentence(cause)}</bdi>
       <p>
         From {address}

@@ -2,12 +2,16 @@
 import type { VNode } from "preact";
 import { get, path } from "../../api/client";
 import { useAction, useFields, usePoll, type Loaded } from "../../api/hooks";
+import type { Store } from "../../store";
 import { localTime, zoneAt } from "../../ui/format";
 import { Choice, Field, Form } from "../../ui/forms";
 import { Failure } from "../../ui/parts";
 
 /** Either a number of minutes up to now, or FROM-TO in Unix milliseconds. */
 export type Range = string;
+
+/** The time within the range that a replay has reached, or null outside a replay. */
+export type Cursor = Store<number | null>;
 
 export const DEFAULT_RANGE = "60";
 const PRESETS: [Range, string][] = [
