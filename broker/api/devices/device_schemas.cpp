@@ -91,7 +91,9 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::device_schem
     +Coordinates
     at!int The time of measurement
     id:str In a list: the device
-    connected:bool In a list: whether the device has a connection)"},
+    connected:bool In a list: whether the device has a connection
+    speed:num In a list: the reported speed, in the device's own unit
+    heading:num In a list: the reported heading, in degrees clockwise from north)"},
   {"Positions", "A page of positions", R"(
     positions![Position]
     next!str?

@@ -1,6 +1,8 @@
 """The dashboard's files, and the routes that it needs: positions, history, topics, rule tests."""
 import contextlib
+import json
 import subprocess
+import time
 import urllib.parse
 
 import pytest
@@ -89,6 +91,32 @@ def test_a_position_is_found_in_the_reported_state(broker, unique, values, expec
     assert (position and (position["lat"], position["lon"])) == expected
     listed = [each for each in all_positions(client_of(broker)) if each["id"] == device]
     assert listed == ([{**position, "id": device, "connected": False}] if expected else [])
+
+
+@pytest.mark.parametrize(("values", "expected"), [
+    ({"speed": 0, "heading": 359.5}, {"speed": 0, "heading": 359.5}),
+    ({"GPS": {"Speed": 12.5, "course": 90}}, {"speed": 12.5, "heading": 90}),
+    ({"wind": {"speed": 4, "bearing": 10}, "gps": {"wind": {"speed": 4}}}, {}),
+    ({"speed": -1, "heading": 511}, {}),
+    ({"speed": "fast", "heading": [1]}, {}),
+])
+def test_a_listed_position_has_the_speed_and_the_heading(broker, unique, values, expected):
+    device = unique("car")
+    report(broker, device, lat=1, lon=2, **values)
+    [listed] = [each for each in all_positions(client_of(broker)) if each["id"] == device]
+    assert {name: listed[name] for name in ("speed", "heading") if name in listed} == expected
+
+
+def test_a_listed_position_lacks_a_much_older_speed(start_broker, join):
+    rule = "rule state\nfrom at/+\nto $state\nkey ${topic[1]}\ntime at\n"
+    broker = start_broker(with_api(), rule)
+    gateway, api, now = join(broker), client_of(broker), int(time.time() * 1000)
+    for device, minutes in ("recent", 9), ("old", 11):
+        gateway.publish(f"at/{device}", json.dumps({"speed": 5, "at": now - minutes * 60_000}), 1)
+        gateway.publish(f"at/{device}", json.dumps({"lat": 1, "lon": 2, "at": now}), 1)
+    wait_until(lambda: len(all_positions(api)) == 2, 30, "both positions")
+    speeds = {each["id"]: each.get("speed") for each in all_positions(api)}
+    assert speeds == {"recent": 5, "old": None}
 
 
 def test_pages_of_positions_have_each_device_once(start_broker, join):
