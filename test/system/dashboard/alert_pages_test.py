@@ -169,6 +169,7 @@ def test_tags_are_imported_shown_as_columns_and_edited(site, open_tab):
     assert site.get("/v1/devices/car1/tags")["tags"] == {}
     tab.screenshot("tag-import")
     tab.confirm("Import")
+    tab.button("Filter and columns").click()
     tab.fill(Signal_columns="battery", List_only_where="tag('depot') = 'north'")
     tab.button("Apply").click()
     expect(tab.card("Devices").get_by_role("link")).to_have_text(["car1"])

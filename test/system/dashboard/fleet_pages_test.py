@@ -74,7 +74,7 @@ def test_the_list_is_filtered_sorted_and_paged_by_its_address(site, open_tab, jo
     expect(names).to_have_text(["sender"])
     page.reload()
     expect(names).to_have_text(["sender"])
-    expect(tab.button("Backlog")).to_have_attribute("aria-pressed", "true")
+    expect(page.locator("th[aria-sort=descending]")).to_have_text("Backlog")
 
 
 def test_the_map_and_the_list_handle_20000_vehicles(site, open_tab, join):

@@ -51,6 +51,8 @@ def test_a_filter_describes_its_list(site, open_tab):
     tab = open_tab(site).log_in()
     for address, name in ("fleet", "where"), ("streams/telemetry", "key"):
         page = tab.go(address)
+        if address == "fleet":
+            tab.button("Filter and columns").click()
         field, note = page.locator(f"[name={name}]"), page.get_by_text("not applied yet")
         for text in "speed < 20", "speed > 25", "speed < 20":
             field.fill(text)

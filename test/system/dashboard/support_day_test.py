@@ -62,6 +62,7 @@ def test_a_car_is_found_and_named_by_its_plate(site, open_tab):
             fillText.call(this, text, ...place);
         };
     }""")
+    tab.button("Filter and columns").click()
     tab.fill(Name_devices_by_tag="plate")
     tab.button("Apply").click()
     expect(page.locator("body")).to_have_attribute("data-label", "67HA3421")  # Drawn last.

@@ -57,6 +57,11 @@ export interface Position {
 export interface Vehicle extends Position {
   id: string;
   connected: boolean;
+  speed?: number;
+  /** Degrees clockwise from north. */
+  heading?: number;
+  /** The names of its open alerts, if it has any. The page adds them. */
+  alerts?: string[];
 }
 
 export interface Device {

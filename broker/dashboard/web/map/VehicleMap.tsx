@@ -7,12 +7,15 @@ import type { LonLat, Vehicle } from "../api/types";
 import { navigate } from "../router";
 import { useStore } from "../store";
 import { theme } from "../theme";
-import { count } from "../ui/format";
+import { count, number } from "../ui/format";
 import { Icon } from "../ui/icons";
 import { loadName } from "../ui/names";
 import { Painter } from "./painter";
+import { Stack } from "./Stack";
+import { stateOf, STATES } from "./states";
 import { Streets } from "./Streets";
 import { useZones } from "./useZones";
+import "./map.css";
 
 interface Props {
   vehicles: Vehicle[];
@@ -30,11 +33,34 @@ interface Props {
   onCorner?: (corner: LonLat) => void;
 }
 
-function fit(map: Leaflet, vehicles: Vehicle[], focus?: LonLat[]): void {
+const ZOOM_MAX = 19;
+
+function fit(map: Leaflet, vehicles: Vehicle[], focus?: LonLat[], maxZoom = 16): void {
   const places = focus?.length ? focus : vehicles.map(({ lon, lat }): LonLat => [lon, lat]);
   if (places.length === 0) return;
   const bounds = latLngBounds(places.map(([lon, lat]) => [lat, lon]));
-  map.fitBounds(bounds, { padding: [56, 48], maxZoom: 16, animate: false });
+  // A fleet stays clear of the small map of the region, if there is space for that.
+  const right = vehicles.length > 1 && map.getSize().x >= 500 ? 144 : 56;
+  map.fitBounds(bounds, {
+    paddingTopLeft: [56, 48],
+    paddingBottomRight: [right, 48],
+    maxZoom,
+    animate: false,
+  });
+}
+
+/** The tooltip of a vehicle or a cluster. */
+async function describe(vehicles: Vehicle[]): Promise<string> {
+  const [first, second] = vehicles;
+  if (!first) return "";
+  if (second) {
+    const alerted = vehicles.filter((each) => each.alerts?.length).length;
+    return (
+      count(vehicles.length, "device") + (alerted ? `, ${number(alerted)} with an open alert` : "")
+    );
+  }
+  const details = [STATES[stateOf(first)].label, ...(first.alerts ?? [])];
+  return `${await loadName(first.id)}: ${details.join(", ")}`;
 }
 
 export function VehicleMap(props: Props): VNode {
@@ -46,6 +72,7 @@ export function VehicleMap(props: Props): VNode {
   const followed = useRef<Vehicle | undefined>(undefined);
   const fitted = useRef<string | null>(null);
   const [view, setView] = useState<{ map: Leaflet; painter: Painter }>();
+  const [stack, setStack] = useState<Vehicle[]>();
   const shownTheme = useStore(theme);
   const { features: zones, truncated } = useZones(view?.map, props.zoneRevision) ?? {};
 
@@ -58,20 +85,21 @@ export function VehicleMap(props: Props): VNode {
       zoomAnimation: false,
       zoomSnap: 0.25,
       minZoom: 1,
-      maxZoom: 19,
+      maxZoom: ZOOM_MAX,
     }).setView([25, 10], 1.5);
     control.scale({ imperial: false }).addTo(map);
     const painter = new Painter(map, canvas.current);
     map.on("move zoom resize", () => painter.draw());
+    map.on("movestart", () => setStack(undefined));
+    let hovered: Vehicle[] = [];
     map.on("mousemove", ({ containerPoint }) => {
-      const vehicle = painter.find(containerPoint);
-      element.title = vehicle?.id ?? "";
-      if (vehicle) {
-        void loadName(vehicle.id).then((name) => {
-          if (element.title === vehicle.id) element.title = name;
-        });
-      }
-      element.style.cursor = onCorner.current ? "crosshair" : vehicle ? "pointer" : "";
+      const found = painter.find(containerPoint);
+      element.style.cursor = onCorner.current ? "crosshair" : found.length > 0 ? "pointer" : "";
+      if (found === hovered) return;
+      hovered = found;
+      void describe(found).then((text) => {
+        if (found === hovered) element.title = text;
+      });
     });
     map.on("click", ({ containerPoint, latlng, originalEvent }) => {
       if (onCorner.current) {
@@ -81,8 +109,16 @@ export function VehicleMap(props: Props): VNode {
           onCorner.current([Number(lng.toFixed(6)), Number(lat.toFixed(6))]);
         return;
       }
-      const vehicle = painter.find(containerPoint);
-      if (vehicle) navigate("fleet", vehicle.id);
+      const found = painter.find(containerPoint);
+      const [first, second] = found;
+      setStack(undefined);
+      if (!first) return;
+      if (!second) return navigate("fleet", first.id);
+      const zoom = map.getZoom();
+      fit(map, found, undefined, ZOOM_MAX);
+      if (map.getZoom() > zoom && map.getZoom() < ZOOM_MAX) return;
+      if (painter.find(map.latLngToContainerPoint([first.lat, first.lon])).length > 1)
+        setStack(found);
     });
     const observer = new ResizeObserver(() => map.invalidateSize());
     observer.observe(element);
@@ -138,6 +174,7 @@ export function VehicleMap(props: Props): VNode {
         </button>
       </div>
       {truncated && <small class="map-notice">Zoom in to see all zones.</small>}
+      {stack && <Stack vehicles={stack} onClose={() => setStack(undefined)} />}
       {view && <Streets {...view} />}
     </div>
   );

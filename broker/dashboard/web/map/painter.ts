@@ -3,6 +3,8 @@ import type { Map as Leaflet, Point } from "leaflet";
 import type { Vehicle } from "../api/types";
 import { color } from "../theme";
 import { loadName } from "../ui/names";
+import { gatherMarks, radiusOf, type Mark } from "./clusters";
+import { drawMarks } from "./marks";
 import { outlines } from "./outlines";
 import { drawShapes, type Shapes } from "./shapes";
 
@@ -11,6 +13,7 @@ const LOCATOR_ZOOM = 3;
 const TRAILED_MAX = 500;
 const LABELLED_MAX = 40;
 const TRAIL_POINTS = 150;
+const MARGIN_PX = 40; // A mark this far outside the view can reach into it.
 
 function lineTo(pen: CanvasRenderingContext2D, { x, y }: Point): void {
   pen.lineTo(x, y);
@@ -18,7 +21,10 @@ function lineTo(pen: CanvasRenderingContext2D, { x, y }: Point): void {
 
 export class Painter {
   private vehicles: Vehicle[] = [];
-  private visible: { vehicle: Vehicle; point: Point }[] = [];
+  /** The marks of all vehicles. Cleared when the vehicles change. */
+  private gathered?: { zoom: number; marks: Mark[] };
+  /** The marks in the view, in pixels of the canvas. */
+  private visible: Mark[] = [];
   private shapes: Shapes = {};
   private hasTiles = false;
   private trails = new Map<string, [number, number][]>();
@@ -38,6 +44,7 @@ export class Painter {
 
   show(vehicles: Vehicle[], shapes: Shapes): void {
     this.shapes = shapes;
+    if (vehicles !== this.vehicles) this.gathered = undefined;
     this.vehicles = vehicles;
     const trails = new Map<string, [number, number][]>();
     for (const { id, lat, lon } of vehicles.length <= TRAILED_MAX ? vehicles : []) {
@@ -53,13 +60,13 @@ export class Painter {
     this.draw();
   }
 
-  /** Returns the nearest vehicle within a finger's width of a point of the canvas. */
-  find(at: Point): Vehicle | undefined {
-    let nearest: Vehicle | undefined;
-    let distance = 16;
-    for (const { vehicle, point } of this.visible) {
-      const own = point.distanceTo(at);
-      if (own < distance) [nearest, distance] = [vehicle, own];
+  /** Returns the vehicles of the nearest mark within a finger's width of a point of the canvas. */
+  find(at: Point): Vehicle[] {
+    let nearest: Vehicle[] = [];
+    let distance = 11;
+    for (const mark of this.visible) {
+      const own = Math.hypot(mark.x - at.x, mark.y - at.y) - radiusOf(mark);
+      if (own < distance) [nearest, distance] = [mark.vehicles, own];
     }
     return nearest;
   }
@@ -79,15 +86,22 @@ export class Painter {
     }
     if (!this.hasTiles && this.map.getZoom() > OUTLINE_ZOOM_MAX) this.drawLocator(pen, size);
     drawShapes(pen, this.map, this.shapes);
-    const bounds = this.map.getBounds().pad(0.02);
-    const [south, north] = [bounds.getSouth(), bounds.getNorth()];
-    const [west, east] = [bounds.getWest(), bounds.getEast()];
-    this.visible = this.vehicles
-      .filter(({ lat, lon }) => lat >= south && lat <= north && lon >= west && lon <= east)
-      .map((vehicle) => ({ vehicle, point: this.project(vehicle.lat, vehicle.lon) }));
-    this.drawTrails(pen);
-    this.drawVehicles(pen);
-    if (this.visible.length <= LABELLED_MAX) this.drawLabels(pen);
+    this.visible = this.marksInView(size);
+    const isSparse = this.visible.length <= LABELLED_MAX;
+    if (isSparse) this.drawTrails(pen);
+    drawMarks(pen, this.visible, isSparse ? 1.15 : 0.8);
+    if (isSparse) this.drawLabels(pen);
+  }
+
+  private marksInView(size: Point): Mark[] {
+    const zoom = this.map.getZoom();
+    if (this.gathered?.zoom !== zoom)
+      this.gathered = { zoom, marks: gatherMarks(this.map, this.vehicles) };
+    const corner = this.map.getPixelBounds().getTopLeft();
+    const isWithin = (at: number, length: number) => at > -MARGIN_PX && at < length + MARGIN_PX;
+    return this.gathered.marks
+      .filter(({ x, y }) => isWithin(x - corner.x, size.x) && isWithin(y - corner.y, size.y))
+      .map((mark) => ({ ...mark, x: mark.x - corner.x, y: mark.y - corner.y }));
   }
 
   /** A small map of the region, because a grid alone does not say where in the world this is. */
@@ -105,7 +119,7 @@ export class Painter {
       this.map.project([lat, lon], LOCATOR_ZOOM).subtract(center),
     );
     pen.stroke(frame);
-    pen.fillStyle = color("bad");
+    pen.fillStyle = color("text");
     pen.beginPath();
     pen.arc(0, 0, 3, 0, 2 * Math.PI);
     pen.fill();
@@ -161,30 +175,14 @@ export class Painter {
   private drawTrails(pen: CanvasRenderingContext2D): void {
     pen.strokeStyle = color("accent") + "66";
     pen.lineWidth = 3;
-    for (const trail of this.trails.values()) {
+    for (const {
+      vehicles: [vehicle, other],
+    } of this.visible) {
+      const trail = vehicle && !other && this.trails.get(vehicle.id);
+      if (!trail) continue;
       pen.beginPath();
       for (const [lat, lon] of trail) lineTo(pen, this.project(lat, lon));
       pen.stroke();
-    }
-  }
-
-  private drawVehicles(pen: CanvasRenderingContext2D): void {
-    const isCrowded = this.visible.length > 1500;
-    pen.strokeStyle = color("surface");
-    pen.lineWidth = 2;
-    for (const connected of [false, true]) {
-      pen.fillStyle = color(connected ? "accent" : "offline");
-      for (const { vehicle, point } of this.visible) {
-        if (vehicle.connected !== connected) continue;
-        if (isCrowded) {
-          pen.fillRect(point.x - 1, point.y - 1, 2.5, 2.5);
-          continue;
-        }
-        pen.beginPath();
-        pen.arc(point.x, point.y, this.visible.length > LABELLED_MAX ? 4.5 : 7, 0, 2 * Math.PI);
-        pen.fill();
-        pen.stroke();
-      }
     }
   }
 
@@ -194,20 +192,22 @@ export class Painter {
     pen.fillStyle = color("text");
     pen.strokeStyle = color("map");
     pen.lineWidth = 3;
-    const drawn: Point[] = [];
+    const drawn: Mark[] = [];
     const names = new Map<string, string>();
-    for (const { vehicle, point } of this.visible) {
-      const isBeside = ({ x, y }: Point) =>
-        x > point.x && x < point.x + 70 && Math.abs(y - point.y) < 12;
-      const isNear = ({ x, y }: Point) => Math.abs(x - point.x) < 64 && Math.abs(y - point.y) < 13;
-      if (drawn.some(isNear) || this.visible.some((other) => isBeside(other.point))) continue;
-      drawn.push(point);
+    for (const mark of this.visible) {
+      const [vehicle, other] = mark.vehicles;
+      if (!vehicle || other) continue;
+      const isBeside = ({ x, y }: Mark) =>
+        x > mark.x && x < mark.x + 70 && Math.abs(y - mark.y) < 12;
+      const isNear = ({ x, y }: Mark) => Math.abs(x - mark.x) < 64 && Math.abs(y - mark.y) < 13;
+      if (drawn.some(isNear) || this.visible.some(isBeside)) continue;
+      drawn.push(mark);
       const name = this.names.get(vehicle.id) ?? vehicle.id;
       names.set(vehicle.id, name);
       void this.refreshName(vehicle.id);
       const label = name.length > 24 ? name.slice(0, 23) + "…" : name;
-      pen.strokeText(label, point.x + 11, point.y + 4);
-      pen.fillText(label, point.x + 11, point.y + 4);
+      pen.strokeText(label, mark.x + 14, mark.y + 4);
+      pen.fillText(label, mark.x + 14, mark.y + 4);
     }
     this.names = names;
   }

@@ -14,6 +14,7 @@ import type { LonLat, ZoneShape } from "../api/types";
 import { useRemembered, useSaved } from "../drafts";
 import { ringsOf } from "../map/shapes";
 import { ZONES_MAX } from "../map/useZones";
+import { usePositions } from "../map/usePositions";
 import { VehicleMap } from "../map/VehicleMap";
 import { href } from "../router";
 import { FileField } from "../ui/FileField";
@@ -21,7 +22,6 @@ import { count, number } from "../ui/format";
 import { FormDialog } from "../ui/FormDialog";
 import { Choice, ConfirmButton, DECIMAL_NUMBER, Field, Form } from "../ui/forms";
 import { Card, Empty, Failure, PageHead, Table, When } from "../ui/parts";
-import { usePositions } from "./Fleet";
 
 const SOURCES: [string, string][] = [
   ["map", "Draw on the map"],

@@ -1,0 +1,97 @@
+import type { VNode } from "preact";
+import type { Device, Json } from "../../api/types";
+import { useStore } from "../../store";
+import { number, reading } from "../../ui/format";
+import { Icon } from "../../ui/icons";
+import { nameTag } from "../../ui/names";
+import { DeviceLink, PresenceBadge, Time } from "../../ui/parts";
+import { isDescending, signalOf, tagOf, type Order } from "./order";
+import type { AlertsByDevice } from "./selection";
+
+interface Props {
+  devices: Device[];
+  signals: string[];
+  tags: string[];
+  alerts?: AlertsByDevice;
+  order: Order;
+  setOrder: (order: Order) => void;
+}
+
+function ValueCell({ value }: { value: Json }) {
+  const text = reading(value ?? "–");
+  return (
+    <td>
+      <span class="name" title={text}>
+        {text}
+      </span>
+    </td>
+  );
+}
+
+function AlertBadge({ names }: { names?: string[] }) {
+  if (!names) return null;
+  return (
+    <span class="badge bad" title={names.join(", ")}>
+      {names.length === 1 ? "alert" : `${names.length} alerts`}
+    </span>
+  );
+}
+
+export function DeviceTable({ devices, signals, tags, alerts, order, setOrder }: Props): VNode {
+  const direction = isDescending(order) ? "descending" : "ascending";
+  const heading = (column: string, label: string) => {
+    const isSorted = column === order.column;
+    return (
+      <th
+        key={column}
+        scope="col"
+        class={column === "queued" ? "number" : undefined}
+        aria-sort={isSorted ? direction : undefined}
+      >
+        <button
+          type="button"
+          onClick={() => setOrder({ column, isReversed: isSorted && !order.isReversed })}
+        >
+          {label}
+          <Icon name="chevron" />
+        </button>
+      </th>
+    );
+  };
+  return (
+    <div class="scroll" tabIndex={0}>
+      <table class="sortable">
+        <thead>
+          <tr data-repeats>
+            {heading(useStore(nameTag) ? "name" : "id", "Device")}
+            {heading("status", "Status")}
+            {signals.map((name) => heading(`signal.${name}`, name))}
+            {tags.map((key) => heading(`tag.${key}`, key))}
+            {heading("last_seen", "Last seen")}
+            {heading("queued", "Backlog")}
+          </tr>
+        </thead>
+        <tbody>
+          {devices.map((device) => (
+            <tr key={device.id}>
+              <td>
+                <DeviceLink id={device.id} tags={device.tags} />
+              </td>
+              <td>
+                <PresenceBadge device={device} /> <AlertBadge names={alerts?.get(device.id)} />
+              </td>
+              {signals.map((name) => (
+                <ValueCell key={`signal.${name}`} value={signalOf(device, name)} />
+              ))}
+              {tags.map((key) => (
+                <ValueCell key={`tag.${key}`} value={tagOf(device, key)} />
+              ))}
+              <td>{device.connected ? "now" : <Time at={device.last_seen} />}</td>
+              <td class="number">{number(device.queued)}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}
