@@ -133,7 +133,6 @@ void describe_run(const storage::NodeRow& node, const LastRun& last, ShardSettin
   settings.node = node.node;
   settings.incarnation = node.incarnation;
   settings.was_stopped = last.was_stopped;
-  settings.doubts_downtime = last.doubts_downtime;
   settings.fleet.last_run_until = last.until;
 }
 

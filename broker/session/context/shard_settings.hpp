@@ -35,7 +35,6 @@ struct ShardSettings : DeliverySettings {
   std::uint64_t node = 1;         // Of Origin.
   std::uint32_t incarnation = 1;  // Rises durably at each start; the term of every lane.
   bool was_stopped = false;       // The last run ended in order: what it had sent is on disk.
-  bool doubts_downtime = false;   // How long the node was away does not count, for want of a clock.
   std::uint16_t shard = 0;
   std::uint16_t shards = 1;
   std::uint16_t max_inflight = 20;       // Messages in flight to one client.

@@ -114,6 +114,19 @@ def test_a_clock_that_has_lost_ntp_is_doubted_until_the_commands_expire(pi):
     await_command(pi, "car", "long", "cancelled")
 
 
+def test_a_held_command_expires_at_a_later_start_with_ntp(pi, join):
+    pi.set_clock(0, has_ntp=True)
+    send_command(pi.start().restart(), "car", "short", expires_s=HOUR)
+    send_command(pi, "car", "long", expires_s=3 * HOUR)
+    pi.terminate()
+    pi.set_clock(2 * HOUR)
+    assert held(pi.start()) == {"short": "clock", "long": "clock"}
+    pi.terminate()
+    pi.set_clock(2 * HOUR, has_ntp=True)
+    assert next_command(take_commands(join(pi.start(), V5, "car"))) == "long"
+    await_command(pi, "car", "short", "expired")
+
+
 @pytest.mark.parametrize(("option", "step"), [("auto", 60), ("never", -HOUR), ("always", -HOUR)])
 def test_a_plausible_clock_or_a_written_option_holds_nothing(pi, join, option, step):
     pi.settings += f"\ndowntime_counts {option}"
