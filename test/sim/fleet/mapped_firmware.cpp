@@ -42,7 +42,8 @@ class MappedFirmware final : public Firmware {
     world.trace(target_.id, is_online_ ? " is online" : " is offline");
     announced_at_ = no_event;
     const auto on_answer = [this, change = ++changes_](bool is_accepted) {
-      if (!is_accepted || change != changes_) return;
+      // A full disk takes the message, which nobody stores, and keeps no row of a new device.
+      if (!is_accepted || change != changes_ || client_.server()->is_disk_full()) return;
       announced_at_ = changed_at_ = book_.world.wall();
       plan_look();
     };

@@ -98,6 +98,11 @@ void MqttClient::receive(const mqtt::Frame& frame) {
   if (type == connack) return on_connack(frame);
   if (type == puback) return on_puback(frame);
   if (type == suback || type == pingresp) --other_requests_;
+  // A full disk refuses a subscription, and the client tries again on its next connection.
+  if (type == suback && static_cast<std::uint8_t>(frame.body.back()) >= 0x80) {
+    drop_connection();
+    retry_at_ = world_.wall() + rng_.below(hour_ms);
+  }
   if (type != mqtt::PacketType::publish) return;
   mqtt::Publish message;
   NARU_CHECK(mqtt::decode_publish(frame, options.version, message) == mqtt::DecodeError::none);
@@ -138,6 +143,7 @@ void MqttClient::step() {
   for (mqtt::Frame frame; mqtt::next_frame(unread_, 0, frame) == mqtt::Framing::complete;) {
     awaits_since_ = world_.now();
     receive(frame);
+    if (!wire_) return;
     unread_.erase(0, frame.size);
   }
   if (wire_->is_closed() || world_.now() - awaits_since_ > client_answer_timeout)
