@@ -47,7 +47,8 @@ export class Painter {
     if (vehicles !== this.vehicles) this.gathered = undefined;
     this.vehicles = vehicles;
     const trails = new Map<string, [number, number][]>();
-    for (const { id, lat, lon } of vehicles.length <= TRAILED_MAX ? vehicles : []) {
+    const hasTrails = vehicles.length <= TRAILED_MAX && !shapes.track;
+    for (const { id, lat, lon } of hasTrails ? vehicles : []) {
       const trail = this.trails.get(id) ?? [];
       const [lastLat, lastLon] = trail.at(-1) ?? [lat, lon];
       // A jump of about 500 m starts a new trail.
