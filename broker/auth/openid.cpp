@@ -66,7 +66,7 @@ Result<ProviderMetadata> parse_provider_metadata(BytesView json, BytesView issue
 Result<IssuedTokens> parse_token_response(int status, BytesView json) {
   const auto document = nlohmann::json::parse(json, nullptr, false);
   const Bytes error = string_member(document, "error");
-  if ((status == 400 || status == 401) && !error.empty()) {
+  if ((status == 400 || status == 401 || status == 403) && !error.empty()) {
     const Bytes description = string_member(document, "error_description");
     return Error{Errc::refused, "the identity provider has refused the login: " +
                                     printable_excerpt(description.empty() ? error : description)};

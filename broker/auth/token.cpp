@@ -106,13 +106,13 @@ const char* judge_origin(const Json& claims, const TokenRule& rule) {
 
 // A provider's `sub` is often a UUID, and the audit stream must name the person.
 const std::string* find_user(const Json& claims, const TokenRule& rule) {
-  if (rule.is_for_staff && rule.username_claim == "sub") {
-    for (const char* const name : {"preferred_username", "email", "username"}) {
-      const std::string* const user = text_of(find(claims, name));
-      if (user != nullptr && !user->empty()) return user;
-    }
+  if (!rule.is_for_staff) return text_of(find_claim(claims, rule.username_claim));
+  if (!rule.staff.name_claim.empty()) return text_of(find_claim(claims, rule.staff.name_claim));
+  for (const char* const name : {"preferred_username", "email", "username"}) {
+    const std::string* const user = text_of(find(claims, name));
+    if (user != nullptr && !user->empty()) return user;
   }
-  return text_of(find_claim(claims, rule.username_claim));
+  return text_of(find(claims, "sub"));
 }
 
 const char* judge_times(const Json& claims, WallMillis now, WallMillis& ends_at) {
@@ -224,6 +224,7 @@ const char* judge_claims(BytesView claims, const TokenRule& rule, WallMillis now
   const std::string* const user = find_user(*object, rule);
   const bool odd = user == nullptr || user->empty() || user->size() > limits::string_bytes ||
                    user->find('\0') != std::string::npos;
+  if (odd && rule.is_for_staff) return "JWT has no name in the claim set by oidc_name_claim";
   if (odd) return "JWT has no user name in the claim set by jwt_username_claim";
   found.user = *user;
   if (!read_acl(find(*object, "acl"), found.acl)) {

@@ -27,9 +27,10 @@ struct TokenParts {
   Bytes signature;
 };
 
-// The dashboard's client at an OpenID provider. Both are empty without single sign-on.
+// The dashboard's client at an OpenID provider. Empty without single sign-on.
 struct StaffClient {
   std::string issuer, id;
+  std::string name_claim{};  // Empty for the first of the usual ones.
 };
 
 // What the operator asks of claims.

@@ -14,6 +14,7 @@ std::vector<OptionRow<Config>> with_login_options(std::vector<OptionRow<Config>>
     access_option<&L::oidc_client_id, Config>({.key = "oidc_client_id", .help = "The dashboard's client id at oidc_issuer. MQTT listeners refuse the tokens of this client."}),
     access_option<&L::oidc_client_secret, Config>({.key = "oidc_client_secret", .secret = true, .help = "The client's secret, if the provider requires one. Browsers never get it."}),
     access_option<&L::oidc_scope, Config>({.key = "oidc_scope", .default_text = "openid profile email", .help = "The scopes that a login asks for, separated by spaces."}),
+    access_option<&L::oidc_name_claim, Config>({.key = "oidc_name_claim", .help = "Name or path of the claim that names a person in the audit stream. If not set, the first of preferred_username, email, username and sub."}),
   });
   return rows;
 }

@@ -13,7 +13,7 @@ namespace naru::broker {
 
 struct LoginConfig {
   std::string oidc_issuer;  // Empty without single sign-on.
-  std::string oidc_client_id, oidc_client_secret, oidc_scope;
+  std::string oidc_client_id, oidc_client_secret, oidc_scope, oidc_name_claim;
 
   bool operator==(const LoginConfig&) const = default;
 };

@@ -120,6 +120,11 @@ awaitable<Result<IssuedTokens>> StaffLogin::request_tokens(const ProviderMetadat
 awaitable<Result<Principal>> StaffLogin::verify(Bytes token) {
   if (!authenticator_.is_of_staff(token))
     co_return Error{Errc::refused, "the token is not from oidc_issuer, or not for oidc_client_id"};
+  if (TokenParts parts;
+      decode_token(token, parts) == nullptr && parts.algorithm == TokenAlgorithm::hs256)
+    co_return Error{
+        Errc::refused,
+        "the token is signed with HS256; give the client a signing key at the provider"};
   const Patience patience{HttpRequest{}, new_key_seconds};
   while (authenticator_.lacks_key(token, control_.wall()) && !patience.over()) {
     auto pausing = Patience::pause(10);
@@ -135,10 +140,12 @@ awaitable<HttpResponse> StaffLogin::grant(IssuedTokens tokens) {
   auto verifying = verify(credential);
   Result<Principal> principal = co_await std::move(verifying);
   if (!principal) co_return refuse_login(principal.error());
-  if (!has_access(*principal) && authenticator_.is_of_staff(tokens.access_token)) {
+  if (authenticator_.is_of_staff(tokens.access_token)) {
     Result<Principal> other =
         authenticator_.authenticate(tokens.access_token, control_.wall(), true);
-    if (other && has_access(*other)) {
+    // A limit on devices that only the access token has must not get lost.
+    if (other && has_access(*other) &&
+        (!has_access(*principal) || (principal->devices.empty() && !other->devices.empty()))) {
       principal = std::move(other);
       credential = std::move(tokens.access_token);
     }
@@ -207,8 +214,12 @@ awaitable<HttpResponse> StaffLogin::end(const HttpRequest* request,
   Bytes form = encode_form({{"token", token}, {"token_type_hint", "refresh_token"}});
   auto posting = post_form(provider->revocation_endpoint, std::move(form));
   const Result<HttpAnswer> answer = co_await std::move(posting);
-  if (!answer) co_return refuse_login(answer.error());
-  body["revoked"] = answer->status == 200;
+  const bool is_revoked = answer && answer->status == 200;
+  if (!is_revoked) {
+    log(Severity::warning, "login_not_revoked",
+        {{"reason", answer ? "status " + std::to_string(answer->status) : answer.error().text}});
+  }
+  body["revoked"] = is_revoked;
   co_return reply(body);
 }
 

@@ -114,7 +114,7 @@ Result<void> NodeGate::load(const Config& config) {
                       access.jwt_audience,
                       access.jwt_username_claim,
                       static_cast<const ApiClaimOptions&>(access),
-                      {config.oidc_issuer, config.oidc_client_id}},
+                      {config.oidc_issuer, config.oidc_client_id, config.oidc_name_claim}},
                      secrets.get(secret, title("jwt_secret_file", secret)),
                      publics.get(keys, title("jwt_key_file", keys))},
                     {access.auth_http_url, access.acl_http_url, access.auth_http_timeout,

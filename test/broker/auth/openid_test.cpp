@@ -29,6 +29,7 @@ TEST_CASE("openid: a discovery document must be the issuer's, and lead only to h
 
 TEST_CASE("openid: only the provider's own refusal ends a login") {
   CHECK(parse_token_response(400, R"({"error":"invalid_grant"})").error().code == Errc::refused);
+  CHECK(parse_token_response(403, R"({"error":"invalid_grant"})").error().code == Errc::refused);
   CHECK(parse_token_response(400, "<html>").error().code == Errc::unavailable);
   CHECK(parse_token_response(503, R"({"error":"busy"})").error().code == Errc::unavailable);
 }

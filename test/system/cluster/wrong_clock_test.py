@@ -115,12 +115,12 @@ def test_a_clock_that_has_lost_ntp_is_doubted_until_the_commands_expire(pi):
 
 
 def test_a_held_command_expires_at_a_later_start_with_ntp(pi, join):
-    pi.set_clock(0, has_ntp=True)
-    send_command(pi.start().restart(), "car", "short", expires_s=HOUR)
+    send_command(pi.start(), "car", "short", expires_s=HOUR)
     send_command(pi, "car", "long", expires_s=3 * HOUR)
     pi.terminate()
-    pi.set_clock(2 * HOUR)
+    pi.set_clock(-24 * HOUR)
     assert held(pi.start()) == {"short": "clock", "long": "clock"}
+    pi.set_clock(2 * HOUR)  # The run ends with a right clock that it has not trusted yet.
     pi.terminate()
     pi.set_clock(2 * HOUR, has_ntp=True)
     assert next_command(take_commands(join(pi.start(), V5, "car"))) == "long"

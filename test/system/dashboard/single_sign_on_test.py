@@ -136,6 +136,20 @@ def test_another_node_continues_a_login(provider, start_cluster, open_tab):
     expect_signed_in(tab)
 
 
+def test_a_duplicated_tab_follows_the_renewals_and_the_logout(open_site):
+    tab = open_site(lifetime=1)
+    page = sign_in(tab)
+    expect_signed_in(tab)
+    with page.expect_popup() as opening:  # It gets a copy of the tab's storage.
+        page.evaluate("() => void open(location.href)")
+    copy = opening.value
+    for _ in range(2):
+        await_new_token(copy)
+    expect_signed_in(tab)
+    copy.get_by_title("Log out").click()
+    expect(page.get_by_text("You have logged out in another tab")).to_be_visible()
+
+
 def test_a_person_without_a_role_is_told_so(open_site):
     tab = open_site()
     page = sign_in(tab, "u-2")

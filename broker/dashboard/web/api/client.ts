@@ -85,6 +85,8 @@ async function open(url: string, init: RequestInit, accept: string): Promise<Res
   }
   if (response.ok) return response;
   const error = await errorOf(response);
+  // Only the provider ends a single sign-on. This node may lack its newest key for some seconds.
+  if (response.status === 401 && renewer.value) throw new ApiError(503, error.message);
   if (response.status === 401 && credential === token.value) rejection.set(error.message);
   throw error;
 }

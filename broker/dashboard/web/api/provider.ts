@@ -33,6 +33,13 @@ interface Attempt {
   back: string;
 }
 
+/** A duplicated tab has a copy of the login, whose refresh token another tab may use up or end. */
+interface News {
+  replaces: string;
+  grant?: Grant;
+}
+const tabs = new BroadcastChannel(LOGIN);
+
 function read<T>(storage: Storage, key: string): T | null {
   try {
     return JSON.parse(storage.getItem(key) ?? "null") as T | null;
@@ -49,6 +56,12 @@ function store(storage: Storage, grant: Grant): StoredLogin {
 
 function storageOfLogin(): Storage | undefined {
   return [sessionStorage, localStorage].find((each) => each.getItem(LOGIN) !== null);
+}
+
+/** An earlier person's login must not resume once a later one has ended. */
+export function forgetLogin(): void {
+  renewer.set(null);
+  for (const storage of [sessionStorage, localStorage]) storage.removeItem(LOGIN);
 }
 
 function redirectUri(): string {
@@ -100,6 +113,7 @@ export async function finishLogin(): Promise<void> {
     redirect_uri: redirectUri(),
   });
   localStorage.removeItem(ASK_AGAIN);
+  forgetLogin();
   store(attempt.remember ? localStorage : sessionStorage, grant);
   if (grant.refresh_token === "" && attempt.can_add_offline) {
     await goToProvider(attempt.remember, true);
@@ -125,7 +139,8 @@ export function resumeLogin(onNewRole: () => void): void {
   const exchange = async () => {
     let next = stored(); // Another tab may have renewed it, and a refresh token works only once.
     if (!next?.refresh_token) return end("Your login has ended. Sign in again.");
-    if (next.token === login?.token) {
+    if (next.token === login?.token || Date.now() >= next.renew_at) {
+      const replaces = next.refresh_token;
       const grant = await callLogin<Grant>("refresh", { refresh_token: next.refresh_token }).catch(
         (error: unknown) => {
           const isRefused = error instanceof ApiError && [401, 403].includes(error.status);
@@ -135,6 +150,7 @@ export function resumeLogin(onNewRole: () => void): void {
       );
       if (renewer.value !== own) return; // The person has logged out meanwhile.
       next = store(storage, grant);
+      tabs.postMessage({ replaces, grant } satisfies News);
     }
     const hasNewRole = next.role !== login?.role;
     login = next;
@@ -165,11 +181,22 @@ export function endLogin(): void {
   if (!storage) return;
   const refreshToken = read<StoredLogin>(storage, LOGIN)?.refresh_token;
   storage.removeItem(LOGIN);
-  if (refreshToken) callLogin("end", { refresh_token: refreshToken }).catch(() => {});
+  if (!refreshToken) return;
+  tabs.postMessage({ replaces: refreshToken } satisfies News);
+  callLogin("end", { refresh_token: refreshToken }).catch(() => {});
 }
+
+tabs.onmessage = ({ data: { replaces, grant } }: MessageEvent<News>) => {
+  if (read<StoredLogin>(sessionStorage, LOGIN)?.refresh_token !== replaces) return;
+  if (grant) store(sessionStorage, grant);
+  else rejection.set("You have logged out in another tab.");
+};
 
 addEventListener("storage", (event) => {
   if (event.key === LOGIN && renewer.value && !storageOfLogin()) {
     rejection.set("You have logged out in another tab.");
   }
 });
+
+// A hidden tab makes no calls, and the provider would end its login as idle.
+setInterval(() => renewer.value?.renewIfDue(), RETRY_MS);

@@ -3,7 +3,7 @@ import { forgetAllDrafts } from "../drafts";
 import { replaceAddress, route } from "../router";
 import { Store } from "../store";
 import { get, path, rejection, renewer, token } from "./client";
-import { askForPersonNextTime, endLogin, resumeLogin } from "./provider";
+import { askForPersonNextTime, endLogin, forgetLogin, resumeLogin } from "./provider";
 
 const KEY = "naru.token";
 const ROLES = ["none", "viewer", "commander", "operator", "admin"];
@@ -52,6 +52,7 @@ export async function logIn(secret: string, remember: boolean): Promise<void> {
   renewer.set(null);
   token.set(secret);
   const loaded = await loadSession();
+  forgetLogin();
   (remember ? localStorage : sessionStorage).setItem(KEY, secret);
   rejection.set("");
   session.set(loaded);
