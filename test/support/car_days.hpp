@@ -56,7 +56,7 @@ inline DistanceAnswer measure(const DistanceQuery& query, std::span<const Messag
   DistanceJob job{query};
   for (const Message& message : messages) {
     if (message.samples.back().at + 2 * hour >= query.range.from)
-      job.add("telemetry", message.samples);
+      job.add("telemetry", message.received_at, message.samples);
   }
   while (!job.run(100).value()) {
   }
@@ -75,7 +75,7 @@ class CarDay {
     TimeSpan time;
     double metres = 0;
     // One step of the odometer. If it was not read while the car stood at an end, the speeds divide
-    // the step between two readings, and they can miss the way between two samples.
+    // the way between two readings, and can also miss half the way between two samples.
     double tolerance = 0;
   };
 
@@ -92,7 +92,7 @@ class CarDay {
     for (Rental& rental : rentals) {
       const bool is_read = read_at_rest_.contains(driven_at(rental.time.from)) &&
                            read_at_rest_.contains(driven_at(rental.time.to));
-      rental.tolerance = is_read ? odometer_step : std::max(odometer_step, 100.0);
+      rental.tolerance = odometer_step + (is_read ? 0 : 100);
     }
   }
 
@@ -138,7 +138,7 @@ class CarDay {
 
   void drive() {
     move(is_underground_ ? 4 : 0, 18);
-    is_underground_ = false;
+    if (std::exchange(is_underground_, false) && rng_.chance(0.3)) wait(2);  // At a barrier.
     for (std::uint64_t legs = 2 + rng_.below(4); legs != 0; --legs) {
       move(3 + rng_.below(15), 18.0 * static_cast<double>(1 + rng_.below(4)));
       is_underground_ = rng_.chance(0.4);  // A tunnel.

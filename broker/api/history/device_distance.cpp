@@ -69,7 +69,9 @@ awaitable<Result<void>> add_samples(Control* control, SampleSearch search,
   constexpr std::array look_backs{2 * hour, 26 * hour, 8 * 24 * hour};
   const WallMillis from = search.times.from;
   const std::shared_ptr<SampleSearch::Findings> findings = search.findings;
-  search.take = [job](BytesView stream, const auto& samples) { job->add(stream, samples); };
+  search.take = [job](BytesView stream, WallMillis received_at, const auto& samples) {
+    job->add(stream, received_at, samples);
+  };
   for (std::size_t round = 0;; ++round) {
     auto searching = search_samples(control, search, patience);
     const Result<bool> is_complete = co_await std::move(searching);
@@ -82,7 +84,7 @@ awaitable<Result<void>> add_samples(Control* control, SampleSearch search,
     search.received_before = search.times.from;
     search.times.from = from - std::min(from, look_backs.at(round));
     search.findings = std::make_shared<SampleSearch::Findings>();
-    search.take = [job](BytesView, const auto& samples) { job->add_earlier(samples); };
+    search.take = [job](BytesView, WallMillis, const auto& samples) { job->add_earlier(samples); };
   }
 }
 

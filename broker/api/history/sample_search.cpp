@@ -63,7 +63,7 @@ DeviceRecordVisitor sample_visitor(const SampleSearch& search, const RuleSnapsho
           search.findings->omits_quotes |= is_omitted_quote(message);
           return true;
         }
-        search.take(name, samples);
+        search.take(name, message.stamp.received_at, samples);
         const auto has_receipt_time = [&](const TimedSample& each) {
           return !each.is_device_time && search.times.contains(each.at);
         };
@@ -96,7 +96,7 @@ Bytes with_history_warnings(Bytes object, const std::vector<HistoryWarning>& war
 }
 
 void SampleSearch::take_each(std::function<void(const TimedSample&)> take_one) {
-  take = [range = times, take_one = std::move(take_one)](BytesView,
+  take = [range = times, take_one = std::move(take_one)](BytesView, WallMillis,
                                                          const std::vector<TimedSample>& samples) {
     for (const TimedSample& sample : samples) {
       if (range.contains(sample.at)) take_one(sample);

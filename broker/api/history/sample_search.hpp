@@ -28,7 +28,8 @@ struct SampleSearch {
   WallMillis received_before = UINT64_MAX;  // The search ends at the first later record.
   // Gets all samples of each record that was received from `times.from` on, also those outside
   // `times`. Runs on the reader thread.
-  std::function<void(BytesView stream, const std::vector<TimedSample>&)> take{};
+  std::function<void(BytesView stream, WallMillis received_at, const std::vector<TimedSample>&)>
+      take{};
   std::shared_ptr<Findings> findings = std::make_shared<Findings>();  // The search sets them.
 
   // Makes the search call `take_one` for each sample within `times`.

@@ -35,13 +35,16 @@ void DistanceJob::keep(const TimedSample& sample) {
   if (has_odometer(sample)) reading_before_ = std::max(reading_before_, sample.at);
 }
 
-void DistanceJob::add(BytesView stream, const std::vector<TimedSample>& samples) {
+void DistanceJob::add(BytesView stream, WallMillis received_at,
+                      const std::vector<TimedSample>& samples) {
   // Once the device has caught up, the meter has all that it reads after the range.
   const bool has_caught_up = uploaded_until_ > query_.range.to;
   for (const TimedSample& sample : samples) {
     if (!has_caught_up || sample.at <= newest_kept_) keep(sample);
   }
   if (samples.empty() || has_caught_up) return;
+  if (newest_kept_ < query_.range.to || samples.back().at < newest_kept_)
+    upload_seen_at_ = received_at;
   newest_kept_ = std::max(newest_kept_, samples.back().at);
   // An erasure also removes the late uploads that were received in its range.
   if (!samples.back().is_device_time || samples.back().at > readable_.to) return;
@@ -67,8 +70,10 @@ Result<bool> DistanceJob::run(std::size_t samples) {
     samples_.sort();
     // A sample without a time of its own is dated at its receipt, so it cannot fill a gap.
     const WallMillis uploaded_until = samples_.has_device_times() ? uploaded_until_ : UINT64_MAX;
-    meter_ = std::make_unique<DistanceMeter>(
-        query_, DistanceMeter::Progress{uploaded_until, samples_.followed_until()});
+    constexpr WallMillis upload_pause_max = 30'000;
+    const DistanceMeter::Progress progress{uploaded_until, samples_.followed_until(),
+                                           query_.now < upload_seen_at_ + upload_pause_max};
+    meter_ = std::make_unique<DistanceMeter>(query_, progress);
   }
   for (; samples != 0; --samples) {
     if (!samples_.next(current_) || !meter_->add(current_)) return true;

@@ -22,7 +22,7 @@ class DistanceJob {
 
   // Call for the records of each stream in the order of their receipt. The samples of a record are
   // sorted by time.
-  void add(BytesView stream, const std::vector<TimedSample>& samples);
+  void add(BytesView stream, WallMillis received_at, const std::vector<TimedSample>& samples);
   // Call for a record that was received before the range.
   void add_earlier(const std::vector<TimedSample>& samples);
   // Returns true unless the samples from this time on show where the device was at the start of the
@@ -50,6 +50,8 @@ class DistanceJob {
   std::map<Bytes, UploadWatch, std::less<>> uploads_;  // By stream.
   WallMillis uploaded_until_ = 0;
   WallMillis newest_kept_ = 0;  // Stays as it is once uploaded_until_ is after the range.
+  // The receipt of the first record that reaches the end of the range, or of the last late one.
+  WallMillis upload_seen_at_ = 0;
   // The newest sample up to the start of the range, and the newest such one with the odometer.
   WallMillis sample_before_ = 0, reading_before_ = 0;
   bool has_samples_ = false, has_readings_ = false;

@@ -85,7 +85,8 @@ DistanceMeter::Pause DistanceMeter::judge_pause(const Motion& motion, const Trip
   const bool may_depart =
       motion.moves() && motion.at <= std::max(range.to, progress_.followed_until);
   if (may_depart ? moved_mm > departure_mm_max : moved_mm != 0 || motion.moves()) return Pause::gap;
-  return pause <= parked_pause_max ? Pause::usual : is_read ? Pause::silent : Pause::gap;
+  if (pause > parked_pause_max) return is_read ? Pause::silent : Pause::gap;
+  return has_fix(sample) || has_reading(sample) ? Pause::usual : Pause::unproven;
 }
 
 void DistanceMeter::list_gap(WallMillis from, WallMillis to) {
@@ -115,8 +116,12 @@ bool DistanceMeter::add(const TimedSample& sample) {
   const TripSample measured = drives_.add(sample);
   Motion motion = follow_motion(measured);
   const Pause pause = judge_pause(motion, measured);
-  if (pause != Pause::usual) list_gap(last_ ? last_->at : 0, motion.at);
-  if (pause == Pause::gap && motion.at > progress_.uploaded_until) ++motion.open_gaps;
+  if (pause == Pause::silent || pause == Pause::gap) list_gap(last_ ? last_->at : 0, motion.at);
+  if (motion.at > progress_.uploaded_until) {
+    const bool is_doubtful = pause == Pause::unproven && motion.at > progress_.followed_until;
+    if (pause == Pause::gap) ++motion.open_gaps;
+    if (pause == Pause::gap || is_doubtful) ++motion.open_pauses;
+  }
   read_gauges(motion, measured);
   if (!first_) first_ = motion;
   last_ = motion;
@@ -149,14 +154,19 @@ bool DistanceMeter::is_odometer_decided(const RangeEnd& end) const {
   if (!before) return after && after->motion.open_gaps == 0;
   if (!after) {
     const Motion last = last_.value_or(Motion{});
-    return before->motion.open_gaps == last.open_gaps &&
-           (is_closed_ || before->motion.travel == last.travel);
+    if (is_closed_) return before->motion.open_gaps == last.open_gaps;
+    return before->motion.open_pauses == last.open_pauses && before->motion.travel == last.travel;
   }
-  if (before->mm == after->mm || before->motion.open_gaps == after->motion.open_gaps) return true;
+  if (before->mm == after->mm || before->motion.open_pauses == after->motion.open_pauses)
+    return true;
   const GaugeReading& outside = is_start ? *before : *after;
-  const bool is_handed_over =
-      !is_start && drives_.next_handover().value_or(UINT64_MAX) < outside.motion.at;
-  return end.is_parked_at(outside.motion) && end.mm() == outside.mm && !is_handed_over;
+  if (!end.is_parked_at(outside.motion) || end.mm() != outside.mm) return false;
+  if (is_start) return true;
+  // Somebody else can have moved the car since the end. A buffer would show that.
+  constexpr WallMillis handover_ms_min = 60'000;
+  const bool had_time = outside.motion.at > query_.range.to + handover_ms_min;
+  return drives_.next_handover().value_or(UINT64_MAX) >= outside.motion.at &&
+         !(had_time && progress_.may_be_uploading);
 }
 
 bool DistanceMeter::is_decided(DistanceSource source) const {

@@ -18,6 +18,7 @@ class DistanceMeter {
   struct Progress {
     WallMillis uploaded_until = 0;  // The device has no samples left from before this time.
     WallMillis followed_until = 0;  // See SampleSequence::followed_until().
+    bool may_be_uploading = false;  // Set just after it has come back, or has sent a late record.
   };
 
   DistanceMeter(const DistanceQuery& query, Progress progress);
@@ -37,8 +38,9 @@ class DistanceMeter {
  private:
   enum class Pause : std::uint8_t {
     usual,
-    silent,  // A stretch without data, in which the odometer shows that the device has stood.
-    gap,     // The device may have moved, and may still upload the samples of it.
+    unproven,  // The device stands before and after it, but perhaps not at the same place.
+    silent,    // A stretch without data, in which the odometer shows that the device has stood.
+    gap,       // The device may have moved, and may still upload the samples of it.
   };
 
   Motion follow_motion(const TripSample& sample);

@@ -23,6 +23,8 @@ struct Motion {
   std::int64_t fixes_mm = 0;  // The line through the fixes.
   // The gaps so far for which the device may still upload samples.
   std::uint32_t open_gaps = 0;
+  // Those gaps, and the recent pauses in which no fix or reading shows that the device has stood.
+  std::uint32_t open_pauses = 0;
 
   bool moves() const { return pace != 0; }
 };

@@ -69,11 +69,13 @@ TEST_CASE("distance: the odometer's metres of a complete answer never change") {
     const CarDay day{seed, true};
     const std::span messages{day.messages};
     for (const CarDay::Rental& rental : day.rentals) {
-      const DistanceQuery query = make_query(rental.time, drive_definition(true));
+      DistanceQuery query = make_query(rental.time, drive_definition(true));
       auto next = std::ranges::lower_bound(messages, rental.time.to, {}, &Message::received_at);
       DistanceAnswer first;
-      for (; first.status != DistanceStatus::complete && next != messages.end(); ++waits)
+      for (; first.status != DistanceStatus::complete && next != messages.end(); ++waits) {
+        query.now = next->received_at;
         first = measure(query, {messages.begin(), ++next});
+      }
       CAPTURE(seed, distance_json(query, true, first));
       CHECK(first.metres == measure(query, messages).metres);
     }

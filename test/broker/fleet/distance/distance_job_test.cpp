@@ -91,6 +91,14 @@ TEST_CASE("distance: readings that bracket the range make it complete") {
     car.report(1'200, 36, 7'400, 807'400);
     CHECK(car.distance(30, 900).status == waiting);
   }
+  SECTION("or a buffer may be about to follow") {
+    car.report(1'500, 0, 7'300, 807'300);
+    DistanceQuery query = car.query(30, 900);
+    car.messages.back().received_at = query.now - 5 * second;
+    CHECK(measure(query, car.messages).status == waiting);
+    query.now += minute;
+    CHECK(measure(query, car.messages).status == complete);
+  }
   SECTION("or may have driven") {
     car.report(1'200, 0, 7'400, 807'400);
     car.trip.tags = "rental";
@@ -133,6 +141,14 @@ TEST_CASE("distance: an upload in progress keeps its gap open") {
     car.report(3'990 - at, 0, car.metres, {});
   }
   CHECK(car.distance(0, 400).status == waiting);
+}
+
+TEST_CASE("distance: a speed of 0 does not show that a car has stayed at a barrier") {
+  Car car;
+  car.go(0, 100, 10);
+  car.go(110, 130, 0);
+  car.report(3'000, 0, {}, {});
+  CHECK(car.distance(0, 300).status == waiting);
 }
 
 TEST_CASE("distance: a will shows nothing about an upload") {
@@ -201,7 +217,7 @@ TEST_CASE("distance: a range with too many samples is refused") {
   std::vector<TimedSample> samples{{day_start, {leaf("speed", Bytes(30'000, '1'))}, true}};
   for (std::size_t bytes = 0; bytes < SampleSequence::bytes_max + 30'000; bytes += 30'000) {
     samples[0].values[0].value[0] ^= 2;
-    job.add("telemetry", samples);
+    job.add("telemetry", 0, samples);
   }
   CHECK(job.run(1).error().code == Errc::invalid);
 }
