@@ -24,7 +24,10 @@ def test_a_listed_origin_passes_the_preflight_and_still_needs_a_token(broker):
     answers = ask(broker, "GET", Origin=APP), ask(broker, "GET", Origin=APP, Authorization=bearer)
     assert [each.status for each in answers] == [401, 200]
     for each in preflight, *answers:
-        assert (each.headers["Access-Control-Allow-Origin"], each.headers["Vary"]) == (APP, "Origin")
+        assert (each.headers["Access-Control-Allow-Origin"], each.headers["Vary"]) == (
+            APP,
+            "Origin",
+        )
         assert "Access-Control-Allow-Credentials" not in each.headers
 
 

@@ -12,7 +12,8 @@ from cluster_actions import await_format
 from dashboard_browser import SECTIONS
 from http_api import ApiClient, audit_records, create_token, with_api
 from identity_providers import CLIENT, Keycloak, NodeProvider
-from narud_server import free_port, let_pass, wait_until
+from narud_server import let_pass, wait_until
+from ports import free_port
 from raw_mqtt import V5, Client, Kind, connect_packet
 
 PEOPLE = {
@@ -92,7 +93,9 @@ def test_a_person_signs_in_works_and_logs_out(open_site):
 
 
 def test_a_login_outlasts_its_token_until_the_provider_refuses(open_site, provider):
-    tab = open_site("oidc_client_secret s3cret", secret="s3cret", lifetime=1, always_refreshes=False)
+    tab = open_site(
+        "oidc_client_secret s3cret", secret="s3cret", lifetime=1, always_refreshes=False
+    )
     page = sign_in(tab, consents=2)  # The second is for a refresh token.
     expect_signed_in(tab)
     provider.configure(people={"u-1": {**PEOPLE["u-1"], "naru_role": "viewer"}})
@@ -127,13 +130,16 @@ def test_another_node_continues_a_login(provider, start_cluster, open_tab):
     tab = open_tab(nodes[0]).may_visit(provider.issuer)
     page = sign_in(tab)
     expect_signed_in(tab)
-    # As a load balancer would.
-    page.route(f"{first}/**", lambda to: to.continue_(url=to.request.url.replace(first, second)))
-    tab.may_visit(second)
+
+    def balance(route):
+        route.fulfill(response=route.fetch(url=route.request.url.replace(first, second)))
+
+    page.route(f"{first}/**", balance)
     nodes[0].kill9()
     await_new_token(page)
     page.reload()
     expect_signed_in(tab)
+    page.unroute_all(behavior="ignoreErrors")
 
 
 def test_a_duplicated_tab_follows_the_renewals_and_the_logout(open_site):

@@ -5,7 +5,8 @@ import shutil
 import subprocess
 import urllib.request
 
-from narud_server import ROOT, free_port, wait_until
+from narud_server import ROOT, wait_until
+from ports import free_port
 
 CLIENT = "naru"
 
@@ -70,7 +71,9 @@ class Keycloak(ProviderProcess):
 
     def start(self, dashboard, roles_by_person, lifetime):
         (archive,) = (ROOT / "build/keycloak").glob("keycloak-*.tar.gz")
-        subprocess.run(["tar", "-xf", archive, "--strip-components=1"], cwd=self.directory, check=True)
+        subprocess.run(
+            ["tar", "-xf", archive, "--strip-components=1"], cwd=self.directory, check=True
+        )
         roles = {role for each in roles_by_person.values() for role in each}
         people = [
             {
@@ -89,7 +92,9 @@ class Keycloak(ProviderProcess):
             "enabled": True,
             "accessTokenLifespan": lifetime,
             "roles": {"realm": [{"name": role} for role in roles]},
-            "clients": [{"clientId": CLIENT, "publicClient": True, "redirectUris": [dashboard + "/"]}],
+            "clients": [
+                {"clientId": CLIENT, "publicClient": True, "redirectUris": [dashboard + "/"]}
+            ],
             "users": people,
         }
         (self.directory / "data/import").mkdir(parents=True)
