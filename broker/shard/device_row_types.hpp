@@ -35,6 +35,7 @@ bool decode_device_row(DeviceRowKind kind, BytesView value, const Visitor& visit
     case DeviceRowKind::waiting_guard: return as("waiting_guard", CommandGuard{});
     case DeviceRowKind::last_fix: return as("last_fix", GeoPosition{});
     case DeviceRowKind::hold: return as("hold", HoldRow{});
+    case DeviceRowKind::pause: return as("pause", PauseRow{});
     case DeviceRowKind::shadows: return as("shadows", ShadowIndex{});
     case DeviceRowKind::lorawan: return as("lorawan", LorawanRow{});
     case DeviceRowKind::unfit_values: return as("unfit_values", UnfitValues{});

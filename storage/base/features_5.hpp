@@ -25,5 +25,7 @@ inline constexpr Feature body_templates{5, "a sink with body_template"};
 inline constexpr Feature bans{5, "a ban"};
 // The requests to /v1/internal/traces.
 inline constexpr Feature client_traces{5, "tracing a client"};
+// Records of rollouts and of firmware files, the row of a paused command, and their lane calls.
+inline constexpr Feature rollouts{5, "firmware, or a campaign with stages"};
 
 }  // namespace naru::feature

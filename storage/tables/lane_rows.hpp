@@ -53,6 +53,7 @@ enum class DeviceRowKind : char {
   mqtt_sender = 'k',
   mapped = 'j',
   served = 'z',
+  pause = 'P',
 };
 
 // Returns true for the kinds of row that telemetry changes.

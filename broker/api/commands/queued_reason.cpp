@@ -52,6 +52,7 @@ Bytes explain_verdict(const CommandVerdict& decided) {
     case clock:
       return "It is held, because the broker started with a wrong clock and it may have expired. "
              "See naru held.";
+    case pause: return "Its rollout is paused.";
     case sender: return "This node cannot confirm that its sender may still send it.";
     case waiting_guard: return "The guard is waiting: " + wait->guard_failure + ".";
     case device:

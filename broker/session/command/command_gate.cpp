@@ -20,6 +20,7 @@ std::optional<CommandVerdict> find_obstacle(const CommandRow& command, const Com
   if (facts.hold == CommandHold::restore) return Wait{Wait::Reason::restore};
   if (facts.hold == CommandHold::clock) return Wait{Wait::Reason::clock};
   if (due_at(command) <= facts.now) return End{CommandState::expired};
+  if (facts.hold == CommandHold::pause) return Wait{Wait::Reason::pause};
   if (purpose == reported_job) return std::nullopt;
   if (command.expires_at <= facts.now && purpose != started_job) return Wait{Wait::Reason::overdue};
   if (purpose == preview && state_of(command) > CommandState::delivered) return std::nullopt;

@@ -9,6 +9,7 @@
 //   has ended                    Wait      Wait      Wait      Wait         Send if by its device
 //   is held                      Wait      Wait      Wait      Wait         Wait
 //   is due to expire             End       End       End       End          End
+//   is paused                    Wait      Wait      Wait      Wait         Wait
 //   runs beyond its expiry       Wait      Wait      Wait      -            -
 //   has an unconfirmed sender    Wait*     Wait      Wait      Wait         -
 //   has a waiting guard, failed  Wait*     Wait      Wait      Wait         -
@@ -38,7 +39,7 @@ enum class CommandPurpose : std::uint8_t {
 };
 
 // Why a command needs an operator's decision; see CommandHolds.
-enum class CommandHold : std::uint8_t { none, clock, restore };
+enum class CommandHold : std::uint8_t { none, clock, restore, pause };
 
 struct CommandFacts {
   StoreMillis now = 0;
@@ -57,6 +58,7 @@ struct Wait {
     ended,
     clock,
     restore,
+    pause,
     overdue,
     sender,
     waiting_guard,  // A change of the device's state can release the command.

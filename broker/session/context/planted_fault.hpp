@@ -58,6 +58,9 @@ enum class PlantedFault : std::uint8_t {
   fire_called_off_will,  // A will is published although its client said goodbye.
 
   hide_missed,  // A node that was unreachable gets no report of what its clean sessions missed.
+  // Of firmware and rollouts.
+  install_unchecked,  // A device may install without a further check of the gate.
+  skip_stages,        // A rollout sends to all devices at once.
   // Of PeerCore and its parts.
   forget_lost_lanes,  // What the lanes of a lost node want is forgotten with it.
   reorder_news,       // News of routes reach other nodes in another order.

@@ -48,8 +48,33 @@ CommandHolds::Reason CommandHolds::reason(const LaneState& lane, const CommandRo
   if (has_ended(state_of(command))) return Reason::none;
   if (has_hold_row(lane, command)) return Reason::restore;
   const bool may_be_sent = start_.doubts_clock && state_of(command) <= CommandState::delivered;
-  return may_be_sent && names_[lane.lane()].contains({command.device, command.id}) ? Reason::clock
-                                                                                   : Reason::none;
+  if (may_be_sent && names_[lane.lane()].contains({command.device, command.id}))
+    return Reason::clock;
+  return find_pause(lane, command).value_or(PauseRow{}).is_paused ? Reason::pause : Reason::none;
+}
+
+std::optional<PauseRow> CommandHolds::find_pause(const LaneState& lane, const CommandRow& command) {
+  if (lane.devices().count(DeviceRowKind::pause) == 0) return std::nullopt;
+  const Bytes* const stored =
+      lane.devices().find({DeviceRowKind::pause, name_in(command.device, command.id)});
+  if (stored == nullptr) return std::nullopt;
+  PauseRow row;
+  return storage::decode_row(*stored, row) ? row : PauseRow{true};
+}
+
+void CommandHolds::set_paused(LaneState& lane, const CommandRow& command, bool is_paused,
+                              UnitDraft& unit) {
+  const Bytes name = name_in(command.device, command.id);
+  Bytes value = storage::encode_row(PauseRow{is_paused});
+  const Bytes* const latest = rows_.latest(lane, {DeviceRowKind::pause, name});
+  if (latest == nullptr ? is_paused : *latest != value)
+    rows_.put(lane, {DeviceRowKind::pause, name}, std::move(value), unit);
+}
+
+void CommandHolds::erase_pause(LaneState& lane, const CommandRow& command, UnitDraft& unit) {
+  const Bytes name = name_in(command.device, command.id);
+  if (rows_.latest(lane, {DeviceRowKind::pause, name}) != nullptr)
+    rows_.put(lane, {DeviceRowKind::pause, name}, {}, unit);
 }
 
 void CommandHolds::erase_mark(LaneState& lane, const CommandRow& command, UnitDraft& unit) {

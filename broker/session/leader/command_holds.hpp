@@ -4,6 +4,8 @@
 //
 //   restore   The command comes from a backup, and may have run since. A row in its lane marks it.
 //   clock     It is older than this run, whose clock is wrong, so it may have expired.
+//   pause     Its rollout is paused. A row in its lane marks it. It is not among the names(),
+//             because only resuming the rollout releases it.
 //
 // A held command is in no queue. It can still expire, be cancelled, or get its device's result.
 //
@@ -25,6 +27,15 @@ struct HoldRow {
   template <class Archive>
   void fields(Archive& a) {
     a(backup_at);
+  }
+};
+
+// It stays after the pause, as the sign that the command may have left its queue.
+struct PauseRow {
+  bool is_paused = false;
+  template <class Archive>
+  void fields(Archive& a) {
+    a(is_paused);
   }
 };
 
@@ -55,9 +66,16 @@ class CommandHolds {
   // Returns true if an inherited command may have missed some downtime, here or on a peer.
   bool may_be_overdue(const CommandRow& command, const ShardSettings& settings) const;
   Reason reason(const LaneState& lane, const CommandRow& command) const;
+  // Returns true if the command belongs to the names().
   bool has(const LaneState& lane, const CommandRow& command) const {
-    return reason(lane, command) != Reason::none;
+    const Reason found = reason(lane, command);
+    return found == Reason::clock || found == Reason::restore;
   }
+  // Returns the committed row, or nothing if the command was never paused.
+  static std::optional<PauseRow> find_pause(const LaneState& lane, const CommandRow& command);
+  // Writes nothing if the command is in that state already.
+  void set_paused(LaneState& lane, const CommandRow& command, bool is_paused, UnitDraft& unit);
+  void erase_pause(LaneState& lane, const CommandRow& command, UnitDraft& unit);
   // Erases the mark of a restore, if the command has one.
   void erase_mark(LaneState& lane, const CommandRow& command, UnitDraft& unit);
 

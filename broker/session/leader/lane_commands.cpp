@@ -354,7 +354,8 @@ Session* LaneCommands::session_of(LaneState& lane, const CommandRow& row) {
   const bool has_left =
       session != nullptr && row.queue_number <= session->queue.last() &&
       !session->queue.is_open(row.queue_number) &&
-      (LaneGuards::has_waiting_guard(lane, row) || CommandSenders::find(lane, row).is_limited);
+      (LaneGuards::has_waiting_guard(lane, row) || CommandSenders::find(lane, row).is_limited ||
+       CommandHolds::find_pause(lane, row));
   return has_left ? nullptr : session;
 }
 
@@ -553,6 +554,18 @@ void LaneCommands::on_hold_erased(LaneState& lane, BytesView name) {
   if (const CommandRow* const row = find_by_name(lane, name)) resume(lane, *row);
 }
 
+void LaneCommands::set_paused(LaneState& lane, const CommandRow& row, bool is_paused) {
+  if (is_ending(lane, row)) return;
+  UnitDraft unit{context_.units};
+  holds_.set_paused(lane, row, is_paused, unit);
+  unit.submit(true);
+}
+
+void LaneCommands::on_pause_changed(LaneState& lane, BytesView name) {
+  const CommandRow* const row = find_by_name(lane, name);
+  if (row != nullptr && context_.decides(lane.lane())) release(lane, *row);
+}
+
 void LaneCommands::offer_to_device(LaneState& lane, const CommandRow& row, CommandState last) {
   if (state_of(row) > last) return;
   if (const LaneGateways::Attachment* const attachment = parts_.gateways.serving(row.device)) {
@@ -642,6 +655,7 @@ void LaneCommands::erase(LaneState& lane, const CommandRow& row, UnitDraft& unit
   results_.forget(lane, row, unit);
   senders_.erase(lane, row, unit);
   holds_.erase_mark(lane, row, unit);
+  holds_.erase_pause(lane, row, unit);
 }
 
 void LaneCommands::erase_result(LaneState& lane, const CommandRow& row, UnitDraft& unit) {

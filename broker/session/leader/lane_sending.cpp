@@ -178,7 +178,8 @@ bool LaneQueues::send_waiting(LaneState& lane, Session& session, std::uint64_t n
     const CommandVerdict decided =
         is_open ? parts_.commands.pass_gate(lane, *row, CommandPurpose::delivery)
                 : verdict::Wait{Reason::ended};
-    if (!is_open || waits_for(decided, {Reason::overdue, Reason::sender, Reason::waiting_guard})) {
+    if (!is_open || waits_for(decided, {Reason::overdue, Reason::pause, Reason::sender,
+                                        Reason::waiting_guard})) {
       session.queue.drop(number);
       session.commands.erase(command);
       return true;

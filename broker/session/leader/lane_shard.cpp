@@ -191,6 +191,8 @@ void LaneShard::settle_row(LaneState& lane, DeviceRowName name, bool has_failed)
   parts_->rows.settle(lane, name);
   if (name.kind == DeviceRowKind::hold && !has_failed)
     parts_->commands.on_hold_erased(lane, name.id);
+  if (name.kind == DeviceRowKind::pause && !has_failed)
+    parts_->commands.on_pause_changed(lane, name.id);
   context_.notify(&DeviceEvents::on_row_settled, lane, name, has_failed);
 }
 

@@ -56,6 +56,8 @@ void describe_row(const broker::TimedGuard& row, Json& out) {
   out["for_s"] = row.guard.for_s;
 }
 
+void describe_row(const broker::PauseRow& row, Json& out) { out["paused"] = row.is_paused; }
+
 void describe_row(const broker::HoldRow& row, Json& out) {
   out["backup_at"] = time_text(row.backup_at);
 }
