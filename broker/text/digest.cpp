@@ -27,6 +27,22 @@ Bytes sha256(BytesView text) {
   return out;
 }
 
+Sha256::Sha256() : context_(EVP_MD_CTX_new()) {
+  NARU_CHECK(EVP_DigestInit(static_cast<EVP_MD_CTX*>(context_), EVP_sha256()) == 1);
+}
+
+Sha256::~Sha256() { EVP_MD_CTX_free(static_cast<EVP_MD_CTX*>(context_)); }
+
+void Sha256::add(BytesView piece) {
+  NARU_CHECK(EVP_DigestUpdate(static_cast<EVP_MD_CTX*>(context_), raw(piece), piece.size()) == 1);
+}
+
+Bytes Sha256::finish() {
+  Bytes out(sha256_bytes, '\0');
+  NARU_CHECK(EVP_DigestFinal_ex(static_cast<EVP_MD_CTX*>(context_), raw(out), nullptr) == 1);
+  return out;
+}
+
 Bytes md5(BytesView text) {
   Bytes out(EVP_MAX_MD_SIZE, '\0');
   unsigned size = 0;

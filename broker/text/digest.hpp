@@ -13,6 +13,20 @@ namespace naru::broker {
 inline constexpr std::size_t sha256_bytes = 32;
 
 Bytes sha256(BytesView text);
+// The same for a text that comes in pieces.
+class Sha256 {
+ public:
+  Sha256();
+  ~Sha256();
+  Sha256(const Sha256&) = delete;
+  Sha256& operator=(const Sha256&) = delete;
+
+  void add(BytesView piece);
+  Bytes finish();
+
+ private:
+  void* context_;  // EVP_MD_CTX
+};
 // Only for checksums. Returns an empty string if OpenSSL has no MD5, as in FIPS mode.
 Bytes md5(BytesView text);
 Bytes hmac_sha256(BytesView key, BytesView text);

@@ -88,6 +88,19 @@ AwsError parse_aws_error(BytesView body) {
           json_string_member(body, "message") + json_string_member(body, "Message")};
 }
 
+Bytes parse_upload_id(BytesView body) {
+  pugi::xml_document document;
+  document.load_buffer(body.data(), body.size());
+  return document.document_element().child_value("UploadId");
+}
+
+// AWS prefers the bucket in the host name, but its certificates do not cover a name with dots.
+HttpUrl s3_bucket_url(HttpUrl server, const Bytes& bucket, bool is_amazon) {
+  if (!is_amazon || bucket.find('.') != Bytes::npos) return server.below('/' + bucket);
+  server.authority = server.host = bucket + '.' + server.host;
+  return server;
+}
+
 Bytes describe_aws_reply(const HttpReply& reply) {
   const AwsError error = parse_aws_error(reply.body);
   if (error.code.empty()) return describe_reply(reply);

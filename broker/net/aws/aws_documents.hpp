@@ -29,6 +29,11 @@ struct AwsError {
 AwsError parse_aws_error(BytesView body);
 Bytes describe_aws_reply(const HttpReply& reply);
 
+// Reads the XML response to CreateMultipartUpload. Returns an empty string if it has no id.
+Bytes parse_upload_id(BytesView body);
+// Returns the URL of a bucket on a server.
+HttpUrl s3_bucket_url(HttpUrl server, const Bytes& bucket, bool is_amazon);
+
 // Returns the value of a string in a JSON object, or an empty string.
 Bytes json_string_member(BytesView object, const Bytes& name);
 

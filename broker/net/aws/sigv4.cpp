@@ -144,24 +144,30 @@ Result<void> verify_sigv4(HttpCall call, const Sigv4Claim& claim, const Bytes& s
   return Error{Errc::refused, "the signature does not match; check the secret access key"};
 }
 
-// The token is a presigned URL that nobody fetches.
-Bytes make_msk_token(const AwsCredentials& credentials, BytesView region, WallMillis now) {
-  const AwsScope scope{region, "kafka-cluster", now};
-  const Bytes host = "kafka." + Bytes{region} + ".amazonaws.com";
-  HttpCall call{"GET", {"https", host, host, "/", "Action=kafka-cluster%3AConnect"}};
-  call.headers.emplace_back("Host", host);
-  const auto add = [&call](BytesView name, BytesView value) {
-    call.url.query.append("&").append(name).append("=").append(percent_encode(value));
+Bytes presign_url(BytesView method, HttpUrl url, const AwsCredentials& credentials,
+                  const AwsScope& scope, Seconds lifetime) {
+  HttpCall call{method, std::move(url)};
+  call.headers.emplace_back("Host", call.url.authority);
+  const auto add = [&query = call.url.query](BytesView name, BytesView value) {
+    query.append(query.empty() ? "" : "&").append(name).append("=").append(percent_encode(value));
   };
   add("X-Amz-Algorithm", sigv4_algorithm);
   add("X-Amz-Credential", credentials.key_id + '/' + credential_scope(scope));
-  add("X-Amz-Date", amz_date(now));
-  add("X-Amz-Expires", std::to_string(msk_token_lifetime.count()));
+  add("X-Amz-Date", amz_date(scope.now));
+  add("X-Amz-Expires", std::to_string(lifetime.count()));
   add("X-Amz-SignedHeaders", "host");
   if (!credentials.token.empty()) add("X-Amz-Security-Token", credentials.token);
-  add("X-Amz-Signature", compute_sigv4(call, encode_hex(sha256({})), credentials, scope).hex);
-  add("User-Agent", "naru");
-  return encode_base64url(call.url.text());
+  const Bytes body_hash = scope.service == "s3" ? "UNSIGNED-PAYLOAD" : encode_hex(sha256({}));
+  add("X-Amz-Signature", compute_sigv4(call, body_hash, credentials, scope).hex);
+  return call.url.text();
+}
+
+// The token is a presigned URL that nobody fetches.
+Bytes make_msk_token(const AwsCredentials& credentials, BytesView region, WallMillis now) {
+  const Bytes host = "kafka." + Bytes{region} + ".amazonaws.com";
+  const Bytes url = presign_url("GET", {"https", host, host, "/", "Action=kafka-cluster%3AConnect"},
+                                credentials, {region, "kafka-cluster", now}, msk_token_lifetime);
+  return encode_base64url(url + "&User-Agent=naru");
 }
 
 }  // namespace naru::broker

@@ -28,6 +28,10 @@ struct AwsScope {
 // percent_encode().
 void sign_request(HttpCall& call, const AwsCredentials& credentials, const AwsScope& scope);
 
+// Returns the URL with which anybody can make this request, for `lifetime`.
+Bytes presign_url(BytesView method, HttpUrl url, const AwsCredentials& credentials,
+                  const AwsScope& scope, Seconds lifetime);
+
 // What the Authorization header of a signed request says.
 struct Sigv4Claim {
   Bytes key_id, region, service, signed_headers, signature;

@@ -53,13 +53,9 @@ S3Bucket::S3Bucket(ServiceSetup& setup)
     setup.fail("prefix must be a relative path without '.' or '..', such as fleet/reports");
   }
   name_ = "s3://" + bucket + '/' + prefix_;
-  bucket_url_ = setup.config.url.empty() ? setup.aws_url("s3") : setup.url("endpoint");
-  // AWS prefers the bucket in the host name, but its certificates do not cover a name with dots.
-  if (setup.config.url.empty() && bucket.find('.') == Bytes::npos) {
-    bucket_url_.authority = bucket_url_.host = bucket + '.' + bucket_url_.host;
-  } else {
-    bucket_url_ = bucket_url_.below('/' + bucket);
-  }
+  const bool is_amazon = setup.config.url.empty();
+  bucket_url_ =
+      s3_bucket_url(is_amazon ? setup.aws_url("s3") : setup.url("endpoint"), bucket, is_amazon);
 }
 
 HttpUrl S3Bucket::url_of(BytesView key) const {
