@@ -158,15 +158,16 @@ Answer call_api(Call call) { return dispatch(std::move(call), nullptr); }
 Handler make_api(Control& control, ApiParts parts) {
   return [control = &control, parts](HttpRequest request) {
     return dispatch(Call{control, std::move(request), parts.mirror, parts.campaigns, parts.history,
-                         parts.connect, parts.registry},
+                         parts.connect, parts.registry, parts.firmware},
                     parts.audit);
   };
 }
 
 // An AWS signature is verified only after the body has been read.
-bool carries_file(const HttpRequest& request) {
+BodyKind body_kind_of(const HttpRequest& request) {
   const RouteRow* const row = choose_route(request.method, request.path).row;
-  return row != nullptr && row->policy.takes_file && !request.authorization.starts_with("AWS4-");
+  const bool is_usual = row == nullptr || request.authorization.starts_with("AWS4-");
+  return is_usual ? BodyKind::usual : row->policy.body;
 }
 
 }  // namespace naru::broker

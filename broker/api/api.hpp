@@ -20,9 +20,10 @@ struct ApiParts {
   const MetricHistory* history = nullptr;
   const LocalConnect* connect = nullptr;
   const DeviceRegistry* registry = nullptr;
+  FirmwareFiles* firmware = nullptr;
 };
 Handler make_api(Control& control, ApiParts parts = {});
-bool carries_file(const HttpRequest& request);  // An HttpServer::FileTest.
+BodyKind body_kind_of(const HttpRequest& request);  // An HttpServer::BodyTest.
 
 // Answers a request that a route makes itself, on whichever node has the answer.
 Answer call_api(Call call);

@@ -19,7 +19,7 @@ std::vector<BodySchema> all_body_schemas() {
   std::vector<BodySchema> all;
   for (const auto table :
        {access_schemas, ca_schemas, alert_schemas, device_schemas, client_schemas, command_schemas,
-        cluster_schemas, topic_schemas, stream_schemas, sink_schemas})
+        cluster_schemas, topic_schemas, stream_schemas, sink_schemas, firmware_schemas})
     all.insert(all.end(), table.begin(), table.end());
   return all;
 }

@@ -80,6 +80,9 @@ Result<void> needs_of_command(const HttpRequest& request, FormatVersion version)
 Result<void> needs_of_campaign(const HttpRequest& request, FormatVersion version) {
   const auto campaign = parse_campaign(request.body);
   if (!campaign) return {};
+  if (campaign->rollout || !campaign->reached_by.empty()) {
+    if (auto fits = require_feature(version, feature::rollouts); !fits) return fits;
+  }
   const auto where = StateCondition::parse(campaign->plan.where);
   if (where && (where->fields().reads_tags() || where->fields().reads_position())) {
     if (auto fits = require_feature(version, feature::device_filters); !fits) return fits;

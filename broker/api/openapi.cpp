@@ -29,6 +29,8 @@ Json event_stream_of(BytesView schema) {
 Json content_of(BytesView schema) {
   if (schema == "text") return {{"text/plain", string_schema()}};
   if (schema == "csv") return {{"text/csv", string_schema()}};
+  if (schema == "binary")
+    return {{"application/octet-stream", {{"schema", {{"type", "string"}, {"format", "binary"}}}}}};
   if (schema == "Track") {
     return {{"application/geo+json", {{"schema", schema_reference(schema)}}},
             {"application/gpx+xml", string_schema()},

@@ -15,6 +15,7 @@
 #include "broker/api/clients/delivery_explanation.hpp"
 #include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/api/commands/command_routes.hpp"
+#include "broker/api/commands/rollout_calls.hpp"
 #include "broker/api/commands/sender_calls.hpp"
 #include "broker/api/devices/device_list.hpp"
 #include "broker/api/devices/device_routes.hpp"
@@ -22,6 +23,7 @@
 #include "broker/api/devices/tag_calls.hpp"
 #include "broker/api/devices/unknown_names.hpp"
 #include "broker/api/erasure/erasure_routes.hpp"
+#include "broker/api/firmware/firmware_routes.hpp"
 #include "broker/api/format_check.hpp"
 #include "broker/api/history/history_routes.hpp"
 #include "broker/api/metrics/metric_history.hpp"
@@ -84,6 +86,9 @@ Answer answer_fleet_peer(Call call) {
   if (request.at("op") == "starts") return answer_starts_call(call.control, request);
   if (request.at("op") == "denial") return answer_denial_call(call.control, request);
   if (request.at("op") == "ban_count") return answer_ban_count_call(call.control, request);
+  if (request.at("op") == "judge") return answer_judge_call(call.control, request);
+  if (request.at("op") == "ticket") return answer_ticket_call(call.control, request);
+  if (request.at("op") == "versions") return answer_versions_call(call.control, request);
   return answer_command_call(call.control, request);
 }
 
@@ -227,7 +232,7 @@ constexpr auto rows = std::to_array<RouteRow>({
    {.key = owner, .feature = needs<feature::tags>}},
   {"POST", "v1/tags", import_tags, Role::commander,
    {"importTags", "Set the tags of many devices from CSV", "TagsImported", "csv"}, "dry_run",
-   {.feature = needs<feature::tags>, .takes_file = true}},
+   {.feature = needs<feature::tags>, .body = BodyKind::file}},
   {"GET", "v1/devices/{device}/history", get_device_history, Role::viewer,
    {"getDeviceHistory", "Read a device's signals between two times", "SignalHistory"},
    "signals from to order points stream exhaustive",
@@ -313,7 +318,25 @@ constexpr auto rows = std::to_array<RouteRow>({
    {.key = record_set, .commands = CommandUse::cancels, .own_id = 2, .reads_caller = true}},
   {"GET", "v1/campaigns/{id}/results", list_campaign_results, Role::viewer,
    {"listCampaignResults", "List a campaign's result for each device", "CampaignResults"},
-   "limit after state", {.key = record_set, .own_id = 2, .reads_caller = true}},
+   "limit after state health", {.key = record_set, .own_id = 2, .reads_caller = true}},
+  {"POST", "v1/campaigns/{id}/pause", pause_campaign, Role::commander,
+   {"pauseCampaign", "Pause a campaign with stages", "Campaign"}, "",
+   {.key = record_set, .feature = needs<feature::rollouts>, .own_id = 2, .reads_caller = true}},
+  {"POST", "v1/campaigns/{id}/resume", resume_campaign, Role::commander,
+   {"resumeCampaign", "Resume a paused campaign", "Campaign"}, "",
+   {.key = record_set, .feature = needs<feature::rollouts>, .own_id = 2, .reads_caller = true}},
+  {"GET", "v1/firmware", list_firmware, Role::viewer,
+   {"listFirmware", "List the firmware files", "FirmwareFiles"}, "",
+   {.key = record_set, .feature = needs<feature::rollouts>}},
+  {"PUT", "v1/firmware/{name}/{version}", put_firmware, Role::admin,
+   {"putFirmware", "Add a firmware file", "FirmwareFile", "binary", "200 201"}, "",
+   {.feature = needs<feature::rollouts>, .body = BodyKind::streamed}},
+  {"DELETE", "v1/firmware/{name}/{version}", delete_firmware, Role::admin,
+   {"deleteFirmware", "Delete a firmware file", "FirmwareFile"}, "",
+   {.key = record_set, .feature = needs<feature::rollouts>}},
+  {"GET", "v1/firmware-versions", count_firmware_versions, Role::viewer,
+   {"countFirmwareVersions", "Count the devices by their reported version", "FirmwareVersions"},
+   "field", {.feature = needs<feature::rollouts>}},
   {"GET", "v1/alerts", list_alert_definitions, Role::viewer,
    {"listAlerts", "List the definitions of alerts", "AlertDefinitions"}, "",
    {.after = warn_of_old_copy}},
@@ -347,7 +370,7 @@ constexpr auto rows = std::to_array<RouteRow>({
   {"PUT", "v1/zones/{name}", put_zone, Role::operate,
    {"putZone", "Create or replace a zone", "ZoneDefinition", "ZoneRequest", "200 201"},
    "if_version", {.after = unpack_zone_answer, .feature = needs_of_definition<needs_of_zone>,
-    .takes_file = true}},
+    .body = BodyKind::file}},
   {"DELETE", "v1/zones/{name}", delete_definition, Role::operate,
    {"deleteZone", "Delete a zone", "Deleted"}, "", {.key = record_set}},
   {"GET", "v1/zone-shapes", list_zone_shapes, Role::viewer,
@@ -542,6 +565,7 @@ constexpr auto rows = std::to_array<RouteRow>({
    "step remaining_ms payload_bytes"},
   {"POST", "v1/internal/backup", answer_backup_peer, Role::peer, {}},
   {"POST", "v1/internal/erasures", answer_erasure_peer, Role::peer, {}},
+  {"PUT", "v1/internal/firmware", store_firmware_record, Role::peer, {}, "", {.key = record_set}},
   {"POST", "v1/internal/fleet", answer_fleet_peer, Role::peer, {}},
 });
 // clang-format on

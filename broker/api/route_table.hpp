@@ -55,7 +55,7 @@ struct RoutePolicy {
   AuditedBody audit = AuditedBody::always;
   Effect effect = Effect::cluster;
   bool checks_device = false;  // Set if it answers 200 for an unknown device, which gets a warning.
-  bool takes_file = false;     // Set if its body may have 8 MiB.
+  BodyKind body = BodyKind::usual;
   bool takes_device_json = false;  // Set if it accepts the malformed JSON of firmware.
 };
 

@@ -19,8 +19,9 @@ bool is_local_only(const ListenerConfig& listener) {
 std::vector<ConfigFault> faults_of_api_listener(const ListenerConfig& listener) {
   std::vector<ConfigFault> faults;
   const auto reject = [&](const std::string& key, bool is_set, const char* remedy) {
-    if (!listener.is_api() || !is_set) return;
-    faults.push_back({key, key + " is not supported with protocol http_api: " + remedy});
+    if (!listener.is_http() || !is_set) return;
+    faults.push_back({key, key + " is not supported with protocol " +
+                               std::string{listener.http_protocol()} + ": " + remedy});
   };
   constexpr const char* use_token = "remove the line; API clients identify themselves by a token";
   reject("enable_proxy_protocol", listener.proxy_version != 0, "remove the line");

@@ -156,7 +156,7 @@ void append_foreign_table(std::string& page) {
 
 // clang-format off
 const std::vector<OptionRow<Config>>& global_options() {
-  static const std::vector<OptionRow<Config>> rows = with_sink_grant_options(with_delivery_options(with_login_options(with_fleet_options(with_limit_options(with_access_options<Config>({
+  static const std::vector<OptionRow<Config>> rows = with_sink_grant_options(with_delivery_options(with_login_options(with_firmware_options(with_fleet_options(with_limit_options(with_access_options<Config>({
     option<&Config::profile>({.key = "profile", .type = word, .default_text = "server", .words = "server pi", .help = "Set of defaults for a kind of machine; see Profiles below. pi reduces SD card writes and memory use on a Raspberry Pi."}),
     option<&Config::per_listener_settings>({.key = "per_listener_settings", .type = boolean, .default_text = "false", .reloadable = true, .help = "Make allow_anonymous, password_file and acl_file apply per listener, each set below its 'listener' line. Must come before those options."}),
     option<&Config::allow_anonymous>({.key = "allow_anonymous", .type = boolean, .default_text = "false", .reloadable = true, .help = "Allow clients without a user name. If no listener is configured, the default is true and only local clients can connect."}),
@@ -198,7 +198,7 @@ const std::vector<OptionRow<Config>>& global_options() {
     option<&Config::log_dest>({.key = "log_dest", .default_text = "stderr", .reloadable = true, .repeats = true, .help = "Log destination: stderr, file PATH or none. stdout, syslog and topic are treated as stderr."}),
     option<&Config::connection_messages>({.key = "connection_messages", .type = boolean, .default_text = "false", .reloadable = true, .help = "Log a notice for each client that connects or disconnects. mosquitto's default is true."}),
     option<&Config::log_type>({.key = "log_type", .type = word, .default_text = "information", .words = "none error warning notice information debug subscribe unsubscribe websockets internal all", .reloadable = true, .repeats = true, .help = "Minimum severity to log. If given more than once, the most verbose value applies."}),
-  }))))));
+  })))))));
   return rows;
 }
 
@@ -290,6 +290,7 @@ std::vector<ConfigFault> complete(Config& config) {
   }
   add_all(faults_of_access(config));
   add_all(faults_of_login(config));
+  add_all(faults_of_firmware(config));
   add_all(faults_between(config.bridges));
   for (std::string& fault : faults_of_sink_secrets(config))
     add("api_sink_secret", std::move(fault));

@@ -17,6 +17,7 @@
 #include "broker/config/cluster_config.hpp"
 #include "broker/config/command_config.hpp"
 #include "broker/config/delivery_config.hpp"
+#include "broker/config/firmware_config.hpp"
 #include "broker/config/fleet_config.hpp"
 #include "broker/config/limit_config.hpp"
 #include "broker/config/listener_config.hpp"
@@ -55,6 +56,7 @@ enum class LogType : std::uint8_t {
 struct Config : AccessConfig,
                 LimitConfig,
                 FleetConfig,
+                FirmwareConfig,
                 LoginConfig,
                 DeliveryConfig,
                 SinkGrants,

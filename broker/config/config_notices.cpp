@@ -145,7 +145,7 @@ std::vector<const char*> impersonation_risks(const Config& config, const Listene
 std::vector<Problem> notices_of_impersonation(const Config& config) {
   std::vector<Problem> notices;
   for (const ListenerConfig& one : config.listeners) {
-    if (one.is_api()) continue;
+    if (one.is_http()) continue;
     const SourceLine at = place_of(one, "narud");
     for (const char* const risk : impersonation_risks(config, one)) {
       notices.push_back({Kind::notice, at.file, at.line, "listener " + name_of(one) + " " + risk});
@@ -157,7 +157,7 @@ std::vector<Problem> notices_of_impersonation(const Config& config) {
 std::vector<Problem> notices_of_listeners(const Config& whole, const std::string& file) {
   std::vector<Problem> notices = notices_of_api_listeners(whole, file);
   Config config = whole;
-  std::erase_if(config.listeners, std::mem_fn(&ListenerConfig::is_api));
+  std::erase_if(config.listeners, std::mem_fn(&ListenerConfig::is_http));
   if (config.listeners.empty()) {
     notices.push_back(
         {Kind::notice, file, 0, "there is no MQTT listener: add one, such as 'listener 1883'"});

@@ -21,7 +21,7 @@ namespace naru::broker {
 enum class SocketDomain : std::uint8_t { ipv4, ipv6 };
 
 enum class ClientIdFrom : std::uint8_t { none, username, cn };
-enum class ListenerProtocol : std::uint8_t { mqtt, websockets, http_api };
+enum class ListenerProtocol : std::uint8_t { mqtt, websockets, http_api, http_firmware };
 enum class TlsVersion : std::uint8_t { v1_2, v1_3, v1_1, v1_0 };  // The last two mean 1.2.
 
 // The options that few listeners use.
@@ -64,6 +64,12 @@ struct ListenerConfig : AccessConfig, RareListenerOptions {
 
   bool has_tls() const { return !certfile.empty() || !psk_hint.empty(); }
   bool is_api() const { return protocol == ListenerProtocol::http_api; }
+  bool serves_firmware() const { return protocol == ListenerProtocol::http_firmware; }
+  // Returns the word of the option, or an empty string for a listener of MQTT.
+  std::string_view http_protocol() const {
+    return is_api() ? "http_api" : serves_firmware() ? "http_firmware" : "";
+  }
+  bool is_http() const { return !http_protocol().empty(); }
   // Returns true if a proxy terminates TLS, and must report a verified client certificate.
   bool needs_proxy_certificate() const {
     return require_certificate && proxy_version == 2 && !has_tls();

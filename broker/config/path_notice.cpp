@@ -34,6 +34,7 @@ constexpr auto path_options = std::to_array<PathOption>({
      .advice = "a file sink writes only to a local directory: mount the remote storage, or use "
                "'sink s3'"},
     {.key = "persistence_location", .advice = "the data directory must be local"},
+    {.key = "firmware_directory", .advice = "use firmware_bucket for S3"},
     {.key = "log_dest", .advice = local_only},
     {.key = "lookup", .advice = local_only},
     {.key = "http_dir", .advice = local_only},

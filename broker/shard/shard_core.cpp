@@ -73,6 +73,7 @@ ShardCore::~ShardCore() = default;
 
 TelemetryBeat& ShardCore::beat() { return lanes_.context().units.beat(); }
 LaneFleet& ShardCore::fleet() { return devices_->fleet; }
+LaneFirmware& ShardCore::firmware() { return devices_->firmware; }
 LaneShadows& ShardCore::shadows() { return devices_->shadows; }
 
 // What clients have sent while this process stood still is read before anybody else can say that

@@ -26,6 +26,7 @@ namespace naru::broker {
 
 class Front;
 class Gate;
+class LaneFirmware;
 class LaneFleet;
 class LaneShadows;
 struct ShardFleet;
@@ -65,6 +66,7 @@ class ShardCore {
   Front& front() { return *front_; }
   LaneShard& lanes() { return lanes_; }
   LaneFleet& fleet();
+  LaneFirmware& firmware();
   TelemetryBeat& beat();
   LaneShadows& shadows();
   const ShardCounters& counters() const { return counters_; }

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "broker/fleet/aws_iot/lane_aws_iot.hpp"
+#include "broker/fleet/firmware/lane_firmware.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/fleet/lorawan/lane_lorawan.hpp"
 #include "broker/fleet/mapping/lane_mappings.hpp"
@@ -21,6 +22,7 @@ struct ShardFleet {
   void configure(const FleetSettings& settings);
 
   LaneFleet fleet;
+  LaneFirmware firmware;
   LaneShadows shadows;
   LaneJobs jobs;
   LaneAwsIot aws_iot;

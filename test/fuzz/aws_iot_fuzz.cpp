@@ -43,8 +43,8 @@ void try_job(BytesView body) {
     return;
   }
   row.result = request.member("statusDetails").raw;
-  NARU_CHECK(
-      is_json(job_execution_json(row, send_of(decide(row, {}, CommandPurpose::reported_job)))));
+  const auto send = send_of(decide(row, {}, CommandPurpose::reported_job));
+  NARU_CHECK(is_json(job_execution_json(row, send ? job_document(*send) : "")));
 }
 
 Bytes packets_of(BytesView input, std::size_t read_size) {

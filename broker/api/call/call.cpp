@@ -17,7 +17,7 @@ HttpRequest make_request(Bytes method, Bytes target, Bytes body, std::uint64_t s
 Call Call::derive(Bytes method, Bytes target, Bytes body) const {
   HttpRequest own = make_request(std::move(method), std::move(target), std::move(body));
   own.abandoned = request.abandoned;
-  return {control, std::move(own), mirror, campaigns, history, connect, registry};
+  return {control, std::move(own), mirror, campaigns, history, connect, registry, firmware};
 }
 
 // Of a repeated parameter the last value counts.

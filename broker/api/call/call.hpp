@@ -12,6 +12,7 @@ namespace naru::broker {
 class CampaignRunner;
 class Control;
 class DeviceRegistry;
+class FirmwareFiles;
 class MetricHistory;
 class RecordMirror;
 
@@ -26,6 +27,7 @@ struct Call {
   const MetricHistory* history = nullptr;
   const LocalConnect* connect = nullptr;
   const DeviceRegistry* registry = nullptr;  // Null without a device CA.
+  FirmwareFiles* firmware = nullptr;         // Null without firmware_url.
 
   // Returns a request of the broker itself, which is abandoned together with this one.
   Call derive(Bytes method, Bytes target, Bytes body = {}) const;

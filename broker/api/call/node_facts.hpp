@@ -26,7 +26,7 @@ struct NodeFacts {
   struct Listener {
     std::string address;
     std::uint16_t port = 0;
-    bool is_api = false;
+    BytesView http_protocol{};  // A constant, which is empty for a listener of MQTT.
   };
   struct Stream {
     Bytes name;

@@ -55,7 +55,8 @@ awaitable<ShardHealths> ask_shards(Control* control, HttpRequest request) {
 std::vector<std::string> reasons_not_ready(Control& control, const ShardHealths& shards) {
   const NodeFacts facts = control.facts();
   std::vector<std::string> reasons;
-  if (std::ranges::all_of(facts.listeners, &NodeFacts::Listener::is_api)) {
+  if (std::ranges::none_of(facts.listeners, &BytesView::empty,
+                           &NodeFacts::Listener::http_protocol)) {
     reasons.emplace_back(facts.listeners.empty() ? "no listener is open"
                                                  : "no MQTT listener is open");
   }

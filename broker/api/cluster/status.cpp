@@ -101,7 +101,7 @@ Json status_json(const NodeFacts& facts, std::uint16_t shards, const Scrape& tot
     Json& json = listeners.emplace_back();
     json["address"] = listener.address;
     json["port"] = listener.port;
-    if (listener.is_api) json["protocol"] = "http_api";
+    if (!listener.http_protocol.empty()) json["protocol"] = listener.http_protocol;
   }
   return status;
 }

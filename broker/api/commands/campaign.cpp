@@ -8,6 +8,7 @@
 
 #include "broker/api/call/command_request.hpp"
 #include "broker/api/commands/campaign_progress.hpp"
+#include "broker/api/commands/rollout_request.hpp"
 #include "broker/api/devices/tag_input.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/mqtt/device_pattern.hpp"
@@ -24,10 +25,11 @@ constexpr std::uint64_t earliest_start = 1'000'000'000'000;  // Catches a time i
 
 void read_campaign_command(JsonFields& fields, CampaignPlan& plan) {
   const Json* const command = fields.find("command");
-  fields.require(command != nullptr && command->is_object(),
+  const bool is_made = !plan.command.empty();  // From `firmware`.
+  fields.require(is_made || (command != nullptr && command->is_object()),
                  R"(command must be an object, such as {"name":"lock"})");
   if (fields.error()) return;
-  plan.command = dump(*command);
+  if (!is_made) plan.command = dump(*command);
   const auto parsed = parse_command(plan.command);
   fields.require(parsed.has_value(), parsed ? "" : "command: " + parsed.error().text);
   fields.require(!parsed || parsed->id.empty(),
@@ -59,6 +61,12 @@ void read_campaign_target(JsonFields& fields, CampaignRequest& request) {
   const auto pattern = fields.text("match"), where = fields.text("where");
   const auto selection = fields.text("selection");
   const Json* const tags = fields.find("tags");
+  if (const auto earlier = fields.text("reached_by")) {
+    request.reached_by = *earlier;
+    return fields.require(
+        !earlier->empty() && list == nullptr && !pattern && !where && tags == nullptr && !selection,
+        "reached_by must be the id of a campaign, and the only selection");
+  }
   fields.require((list != nullptr) != (pattern || where || tags != nullptr),
                  "give either devices, or any of match, where and tags");
   if (list == nullptr) {
@@ -103,7 +111,9 @@ void read_abort_threshold(JsonFields& outer, CampaignPlan& plan) {
 BytesView stage_name(const Campaign& campaign, WallMillis now) {
   switch (campaign.stage) {
     case Campaign::Stage::preparing: return "preparing";
-    case Campaign::Stage::running: return now < campaign.plan.start_at ? "scheduled" : "running";
+    case Campaign::Stage::running:
+      if (campaign.rollout && campaign.rollout->is_paused()) return "paused";
+      return now < campaign.plan.start_at ? "scheduled" : "running";
     case Campaign::Stage::completed: return "completed";
     case Campaign::Stage::cancelled: return "cancelled";
     case Campaign::Stage::held: return "held";
@@ -115,9 +125,11 @@ BytesView stage_name(const Campaign& campaign, WallMillis now) {
 }  // namespace
 
 Result<CampaignRequest> parse_campaign(BytesView body) {
-  JsonFields fields{body,
-                    "id command devices match where tags selection start_at rate abort dry_run",
-                    R"({"command":{"name":"lock"},"match":"car-*"})"};
+  JsonFields fields{
+      body,
+      "id command devices match where tags selection start_at rate abort dry_run "
+      "firmware stages soak_s healthy report_within_s enough_percent pause_percent reached_by",
+      R"({"command":{"name":"lock"},"match":"car-*"})"};
   CampaignRequest request;
   if (auto id = fields.text("id")) {
     fields.require(
@@ -125,6 +137,7 @@ Result<CampaignRequest> parse_campaign(BytesView body) {
         "id must be 1 to 128 bytes of UTF-8 without '/', '+' and '#', and not '.' or '..'");
     request.id = std::move(*id);
   }
+  read_rollout_fields(fields, request);
   read_campaign_command(fields, request.plan);
   read_campaign_target(fields, request);
   read_abort_threshold(fields, request.plan);
@@ -163,6 +176,8 @@ bool Campaign::exceeds_abort_threshold() const {
 Bytes campaign_digest(const CampaignRequest& request) {
   Bytes encoded;
   Encoder{encoded}(request.plan, request.devices);
+  if (request.rollout) Encoder{encoded}(*request.rollout);
+  if (!request.reached_by.empty()) Encoder{encoded}(request.reached_by);
   return sha256(encoded);
 }
 
@@ -181,7 +196,11 @@ Json campaign_json(const Campaign& campaign, WallMillis now) {
             {"created_at", campaign.created_at},
             {"start_at", std::max(plan.start_at, campaign.created_at)},
             {"ended_at", number(campaign.ended_at)},
-            {"devices", campaign.devices}};
+            {"devices", campaign.devices},
+            {"firmware", nullptr},
+            {"rollout", rollout_json(campaign)}};
+  if (const std::optional<FirmwareImage> image = firmware_of(plan))
+    json["firmware"] = {{"name", image->name}, {"version", image->version}};
   add_sender(json, campaign.sender, campaign.id);
   if (plan.abort_percent != 0) {
     json["abort"] = {{"failed_percent", plan.abort_percent},

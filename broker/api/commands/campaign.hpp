@@ -8,6 +8,8 @@
 #pragma once
 
 #include "broker/api/commands/command_calls.hpp"
+#include "broker/fleet/firmware/firmware_messages.hpp"
+#include "broker/fleet/rollout/rollout.hpp"
 #include "broker/session/command/campaign_row.hpp"
 #include "broker/session/command/ledger.hpp"
 
@@ -21,6 +23,9 @@ struct CampaignRequest {
   std::vector<Bytes> devices;  // In the order of the request, without repeats.
   Bytes selection;  // The selection_digest() of a dry run whose devices are wanted, or empty.
   bool is_dry_run = false;
+  std::optional<RolloutPlan> rollout;
+  std::optional<FirmwareImage> firmware;  // Only its name and version.
+  Bytes reached_by;  // The id of a campaign whose reached devices are wanted, or empty.
 };
 Result<CampaignRequest> parse_campaign(BytesView body);
 
@@ -30,6 +35,8 @@ struct Campaign : CampaignRow {
   CommandSender sender{};     // Stored in a record of its own.
   // Set by peek_campaigns() if the sender is a limited token that is revoked or has expired.
   bool has_sender_ended = false;
+  std::optional<Rollout> rollout{};  // Stored in a record of its own, with this version.
+  std::uint64_t rollout_version = 0;
 
   Bytes command_id() const { return Bytes{campaign_command_prefix} + id; }
   bool is_stopped() const { return stage == Stage::cancelled || stage == Stage::aborted; }

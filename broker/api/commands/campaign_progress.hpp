@@ -12,10 +12,30 @@ namespace naru::broker {
 
 inline constexpr std::size_t campaign_batch_devices = 500;
 
-// Returns true if no command of a stopped campaign can still be sent. A batch may have been sent
-// that the record does not show.
+// Returns the place in the list before which devices may get the command.
+inline std::uint64_t end_of_open(const Campaign& campaign) {
+  return campaign.rollout ? campaign.rollout->open_end() : campaign.devices;
+}
+
+// Returns the place from which on no device has it. A batch may have been sent that the record does
+// not show.
+inline std::uint64_t end_of_sent(const Campaign& campaign) {
+  return std::min(end_of_open(campaign), campaign.sent + campaign_batch_devices);
+}
+
+// Returns true if no command of a stopped campaign can still be sent.
 inline bool is_withdrawn(const Campaign& campaign) {
-  return campaign.withdrawn >= std::min(campaign.devices, campaign.sent + campaign_batch_devices);
+  return campaign.withdrawn >= end_of_sent(campaign);
+}
+
+// Returns true while the stages have something to decide, or their counts are not final.
+inline bool awaits_rollout(const Campaign& campaign) {
+  using enum RolloutHealth;
+  if (!campaign.rollout) return false;
+  const Rollout& rollout = *campaign.rollout;
+  if (rollout.count(offline) + rollout.count(in_progress) != 0) return true;
+  return !campaign.is_stopped() &&
+         (rollout.phase != Rollout::Phase::passed || rollout.count(unconfirmed) != 0);
 }
 
 // A device's result can still replace these two states.

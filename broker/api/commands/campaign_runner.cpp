@@ -49,7 +49,7 @@ void CampaignRunner::wake() {
 awaitable<void> CampaignRunner::run() {
   while (!is_stopped_) {
     is_woken_ = false;
-    selections_.expire(SystemClock{}.now());
+    selections_.expire(RequestClock::of_thread().now());
     auto round = do_round();
     const Duration pause = co_await std::move(round);
     timer_.expires_after(is_woken_ ? Duration{0} : pause);
@@ -115,9 +115,17 @@ awaitable<Duration> CampaignRunner::advance(Campaign campaign) {
   if (campaign.stage == Stage::running && now < campaign.plan.start_at) {
     co_return Millis{std::min<WallMillis>(campaign.plan.start_at - now, 1'000)};
   }
-  const Instant instant = SystemClock{}.now();
+  const Instant instant = RequestClock::of_thread().now();
   Pace* const pace = &paces_.try_emplace(campaign.id, Pace{1, instant, instant}).first->second;
   const bool was_open = campaign.ended_at == 0;
+  using Step = RolloutSteps::Result;
+  Step step = Step::idle;
+  if (was_open && campaign.rollout) {
+    auto stepping = pace->stages.step(&control_, &api_, &campaign);
+    step = co_await std::move(stepping);
+  }
+  const Duration rest = step == Step::idle || step == Step::failed ? busy_round : Duration{0};
+  if (step >= Step::changed) co_return rest;
   auto counting = count(&campaign, pace);
   const bool is_counted = co_await std::move(counting);
   bool has_moved = false;
@@ -129,7 +137,7 @@ awaitable<Duration> CampaignRunner::advance(Campaign campaign) {
     auto moving = campaign.is_stopped() ? withdraw(&campaign) : send(&campaign, pace);
     has_moved = co_await std::move(moving);
   }
-  if ((!is_counted && !has_moved) || is_stopped_) co_return busy_round;
+  if ((!is_counted && !has_moved) || is_stopped_) co_return rest;
   auto writing = write_campaign(&control_, &campaign);
   const bool is_written = co_await std::move(writing);
   if (is_written && was_open && campaign.ended_at != 0) {
@@ -137,11 +145,11 @@ awaitable<Duration> CampaignRunner::advance(Campaign campaign) {
         {{"campaign", campaign.id}, {"aborted", campaign.stage == Stage::aborted}});
   }
   const bool is_paced = campaign.plan.rate != 0 && pace->credit < 1 && !campaign.is_stopped();
-  co_return is_written&& has_moved && !is_paced ? Duration{0} : busy_round;
+  co_return is_written&& has_moved && !is_paced ? Duration{0} : rest;
 }
 
 awaitable<bool> CampaignRunner::count(Campaign* campaign, Pace* pace) {
-  if (SystemClock{}.now() < pace->count_at) co_return false;
+  if (RequestClock::of_thread().now() < pace->count_at) co_return false;
   auto counting = count_commands(&control_, campaign->command_id());
   CommandCounts counts = co_await std::move(counting);
   const std::vector<std::uint64_t> before = campaign->counts;
@@ -149,18 +157,18 @@ awaitable<bool> CampaignRunner::count(Campaign* campaign, Pace* pace) {
   if (is_complete) campaign->use_counts(std::move(counts.by_state));
   const bool is_changed = before != campaign->counts;
   const bool has_work =
-      campaign->is_stopped() ? !is_withdrawn(*campaign) : campaign->sent < campaign->devices;
+      campaign->is_stopped() ? !is_withdrawn(*campaign) : campaign->sent < end_of_open(*campaign);
   const Duration interval =
       std::max(count_interval,
                count_time_per_device * static_cast<std::int64_t>(is_complete ? counts.scanned : 0));
   if (campaign->ended_at != 0) {
-    pace->count_at = SystemClock{}.now() + interval * ended_count_factor;
+    pace->count_at = RequestClock::of_thread().now() + interval * ended_count_factor;
     co_return is_changed;
   }
-  pace->count_at =
-      SystemClock{}.now() + (is_changed || has_work ? interval : interval * quiet_count_factor);
+  pace->count_at = RequestClock::of_thread().now() +
+                   (is_changed || has_work ? interval : interval * quiet_count_factor);
   if (!is_complete) co_return false;
-  if (!has_work && !campaign->has_open_commands()) {
+  if (!has_work && !campaign->has_open_commands() && !awaits_rollout(*campaign)) {
     campaign->ended_at = control_.wall();
     if (campaign->stage == Stage::running) campaign->stage = Stage::completed;
     co_return true;
@@ -172,14 +180,15 @@ awaitable<bool> CampaignRunner::count(Campaign* campaign, Pace* pace) {
 }
 
 awaitable<bool> CampaignRunner::send(Campaign* campaign, Pace* pace) {
-  std::size_t allowed = campaign_batch_devices;
+  if (campaign->rollout && campaign->rollout->is_paused()) co_return false;
+  auto allowed = static_cast<std::size_t>(end_of_sent(*campaign) - campaign->sent);
   if (const auto rate = static_cast<double>(campaign->plan.rate); rate != 0) {
-    const Instant now = SystemClock{}.now();
+    const Instant now = RequestClock::of_thread().now();
     const std::chrono::duration<double> elapsed = now - std::exchange(pace->credited_at, now);
     pace->credit = std::min(pace->credit + rate * elapsed.count(), 1 + rate / 2);
     allowed = std::min(allowed, static_cast<std::size_t>(pace->credit));
   }
-  if (allowed == 0 || campaign->sent == campaign->devices) co_return false;
+  if (allowed == 0) co_return false;
   auto applying = apply(CommandBatch::Action::send, campaign, campaign->sent, allowed);
   const std::size_t sent = co_await std::move(applying);
   campaign->sent += sent;

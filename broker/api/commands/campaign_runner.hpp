@@ -16,6 +16,7 @@
 
 #include "broker/api/commands/campaign_store.hpp"
 #include "broker/api/commands/kept_selections.hpp"
+#include "broker/api/commands/rollout_steps.hpp"
 
 namespace naru::broker {
 
@@ -24,7 +25,11 @@ class CampaignRunner {
   CampaignRunner(boost::asio::io_context& context, Control& control)
       : control_(control), timer_(context) {}
 
+  // Events are published by requests to this handler. Call it first.
+  void publish_through(Handler api) { api_ = std::move(api); }
   awaitable<void> run();  // Until stop().
+  // One round of run(), for the simulator. Returns how soon it wants to be called again.
+  awaitable<Duration> do_round();
   void stop() { is_stopped_ = true; }
   // Call after a campaign was created or cancelled.
   void wake();
@@ -38,11 +43,10 @@ class CampaignRunner {
   struct Pace {
     double credit = 1;  // The commands that the rate allows now.
     Instant credited_at, count_at;
+    RolloutSteps stages{};
   };
 
-  // Each returns how soon it wants to be called again.
-  awaitable<Duration> do_round();
-  awaitable<Duration> advance(Campaign campaign);
+  awaitable<Duration> advance(Campaign campaign);  // Returns as do_round() does.
   // Each returns true if it has changed the campaign.
   awaitable<bool> count(Campaign* campaign, Pace* pace);
   awaitable<bool> send(Campaign* campaign, Pace* pace);
@@ -52,6 +56,7 @@ class CampaignRunner {
                                std::uint64_t first, std::size_t count);
 
   Control& control_;
+  Handler api_;
   boost::asio::steady_timer timer_;
   std::map<Bytes, Pace> paces_;  // By campaign.
   std::map<Bytes, std::weak_ptr<void>> locks_;

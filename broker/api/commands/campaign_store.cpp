@@ -14,6 +14,7 @@ namespace {
 
 constexpr const char* chunk_kind = "@campaign_devices";
 constexpr const char* sender_kind = "@campaign_sender";
+constexpr const char* rollout_kind = "@campaign_rollout";
 
 struct DeviceChunk {
   std::vector<Bytes> ids;
@@ -56,6 +57,22 @@ void add_campaign_senders(ShardCore& core, std::vector<Campaign>& campaigns) {
   }
 }
 
+// Returns false if the record is unreadable. The campaign must then not run, as it has no stages.
+bool add_rollout(const RecordSet::Entry& entry, Campaign& campaign) {
+  if (entry.version == 0) return true;
+  campaign.rollout_version = entry.version;
+  Rollout& rollout = campaign.rollout.emplace();
+  return storage::decode_row(entry.value, rollout) && rollout.is_valid();
+}
+
+void add_rollouts(ShardCore& core, std::vector<Campaign>& campaigns) {
+  const auto entries = core.lanes().records().peek(rollout_kind).value_or(RecordEntries{});
+  for (const RecordSet::Entry& entry : entries) {
+    const auto campaign = std::ranges::find(campaigns, entry.name, &Campaign::id);
+    if (campaign != campaigns.end() && !add_rollout(entry, *campaign)) campaigns.erase(campaign);
+  }
+}
+
 // Returns the new version, which is 0 if there was nothing to delete.
 awaitable<std::optional<std::uint64_t>> change_campaign_record(Control* control,
                                                                RecordSet::Change change) {
@@ -80,6 +97,7 @@ awaitable<std::optional<StoredCampaigns>> peek_campaigns(Control* control) {
       if (auto campaign = decode_campaign(entry)) stored->campaigns.push_back(std::move(*campaign));
     }
     add_campaign_senders(core, stored->campaigns);
+    add_rollouts(core, stored->campaigns);
     std::ranges::stable_sort(stored->campaigns, std::greater{}, &Campaign::created_at);
     return stored;
   };
@@ -95,6 +113,9 @@ awaitable<std::optional<Campaign>> read_campaign(Control* control, Bytes id) {
   const std::optional<RecordSet::Entry> sender = co_await std::move(reading_sender);
   if (!sender) co_return std::nullopt;
   campaign->sender = decode_campaign_sender(*sender);
+  auto reading_rollout = read_record(control, rollout_kind, campaign->id);
+  const std::optional<RecordSet::Entry> rollout = co_await std::move(reading_rollout);
+  if (!rollout || !add_rollout(*rollout, *campaign)) co_return std::nullopt;
   co_return campaign;
 }
 
@@ -104,6 +125,16 @@ awaitable<bool> write_campaign(Control* control, Campaign* campaign) {
   auto changing = change_campaign_record(control, std::move(change));
   const std::optional<std::uint64_t> version = co_await std::move(changing);
   if (version) campaign->version = *version;
+  co_return version.has_value();
+}
+
+awaitable<bool> write_rollout(Control* control, Campaign* campaign) {
+  if (!campaign->rollout) co_return false;
+  RecordSet::Change change{rollout_kind, campaign->id, storage::encode_row(*campaign->rollout),
+                           campaign->rollout_version};
+  auto changing = change_campaign_record(control, std::move(change));
+  const std::optional<std::uint64_t> version = co_await std::move(changing);
+  if (version) campaign->rollout_version = *version;
   co_return version.has_value();
 }
 
@@ -118,6 +149,11 @@ awaitable<bool> start_campaign(Control* control, Campaign* campaign, std::vector
     auto changing = change_campaign_record(control, std::move(change));
     const std::optional<std::uint64_t> version = co_await std::move(changing);
     if (!version) co_return false;
+  }
+  if (campaign->rollout) {
+    auto writing = write_rollout(control, campaign);
+    const bool is_written = co_await std::move(writing);
+    if (!is_written) co_return false;
   }
   for (std::size_t place = 0; place < devices.size(); place += campaign_chunk_devices) {
     const auto ids =
@@ -141,6 +177,7 @@ awaitable<bool> erase_campaign(Control* control, Campaign campaign) {
   for (std::uint64_t place = 0; place < campaign.devices; place += campaign_chunk_devices)
     changes.push_back({chunk_kind, chunk_name(campaign.id, place), std::nullopt, std::nullopt});
   changes.push_back({sender_kind, campaign.id, std::nullopt, std::nullopt});
+  if (campaign.rollout) changes.push_back({rollout_kind, campaign.id, std::nullopt, std::nullopt});
   changes.push_back({campaign_kind, campaign.id, std::nullopt, campaign.version});
   for (RecordSet::Change& change : changes) {
     auto erasing = change_campaign_record(control, std::move(change));

@@ -1,7 +1,8 @@
 // broker/api/commands/campaign_store.hpp
 //
-// Keeps campaigns in the record set: a record for each, one for its sender, and its list of devices
-// in chunks. Their kinds begin with '@', so the public routes reject them and no node mirrors them.
+// Keeps campaigns in the record set: a record for each, one for its sender, one for its stages, and
+// its list of devices in chunks. Their kinds begin with '@', so the public routes reject them and
+// no node mirrors them.
 //
 // Coroutines on shard 0 of the node that leads the record set. Each returns nothing, or false, if
 // it could not commit or does not lead.
@@ -23,6 +24,8 @@ awaitable<std::optional<StoredCampaigns>> peek_campaigns(Control* control);
 awaitable<std::optional<Campaign>> read_campaign(Control* control, Bytes id);
 // Writes the record if it still has the campaign's version, and updates that.
 awaitable<bool> write_campaign(Control* control, Campaign* campaign);
+// The same for the record of its stages. REQUIRES: it has a rollout.
+awaitable<bool> write_rollout(Control* control, Campaign* campaign);
 // Stores a campaign that is being prepared, with its sender and devices, and then starts it.
 awaitable<bool> start_campaign(Control* control, Campaign* campaign, std::vector<Bytes> devices);
 awaitable<bool> erase_campaign(Control* control, Campaign campaign);

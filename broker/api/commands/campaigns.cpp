@@ -14,6 +14,8 @@
 #include "broker/api/commands/campaign_runner.hpp"
 #include "broker/api/commands/command_routes.hpp"
 #include "broker/api/commands/queued_reason.hpp"
+#include "broker/api/commands/rollout_calls.hpp"
+#include "broker/api/commands/rollout_routes.hpp"
 #include "broker/api/devices/device_filter.hpp"
 #include "broker/api/devices/unknown_names.hpp"
 #include "broker/session/leader/command_quota.hpp"
@@ -31,10 +33,6 @@ constexpr std::uint64_t campaign_wait_seconds = 10;
 HttpResponse lane_unreachable() {
   return refuse(503,
                 "a node with some of the devices did not answer; see naru status, then try again");
-}
-
-HttpResponse no_such_campaign(const Bytes& id) {
-  return refuse(404, "there is no campaign '" + id.substr(0, 80) + "'");
 }
 
 // The stored totals lag behind by a few seconds, or by minutes once the campaign has ended.
@@ -73,6 +71,15 @@ awaitable<Json> find_slips(Control* control, const CampaignRequest* request) {
   auto checking_id = ask<Bytes>(control, 0, std::move(question));
   const Bytes of_id = co_await std::move(checking_id);
   if (!of_id.empty()) slips["warnings"].push_back(of_id);
+  if (request->rollout) {
+    const Bytes& healthy = request->rollout->healthy;
+    if (healthy.empty() && request->firmware)
+      slips["warnings"].push_back(
+          "without healthy, a version that installs and then misbehaves is not noticed");
+    auto checking_health = warn_of_unknown_names(control, "healthy", healthy, pattern);
+    const std::vector<Bytes> of_health = co_await std::move(checking_health);
+    for (const Bytes& warning : of_health) slips["warnings"].push_back(warning);
+  }
   const std::optional<CommandGuard>& guard = command.guard;
   if (!guard) co_return slips;
   auto checking_guard = warn_of_unknown_names(control, "guard", guard->condition, pattern);
@@ -190,22 +197,6 @@ awaitable<std::optional<Bytes>> choose_campaign_id(const Call* call, const Campa
   co_return own_id(sender, request->id).value();
 }
 
-// Replaces a chosen id in the request's path with the stored one. See own_ids.hpp.
-awaitable<std::optional<HttpResponse>> resolve_chosen_campaign(Call* call) {
-  if (!finds_by_chosen_id(call->request)) co_return std::nullopt;
-  auto peeking = peek_campaigns(call->control);
-  const std::optional<StoredCampaigns> stored = co_await std::move(peeking);
-  if (!stored) co_return not_committed();
-  Bytes& id = call->request.path[2];
-  std::vector<ChosenIdMatch> matches;
-  for (const Campaign& each : stored->campaigns) {
-    if (each.id == id) co_return std::nullopt;
-    if (!id.empty() && chosen_id(each.sender, each.id) == id)
-      matches.push_back({each.id, each.sender.name});
-  }
-  co_return use_only_match(matches, id);
-}
-
 // `campaign` is new, or was left in preparation by an earlier attempt of the same request.
 Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices, Json slips) {
   if (auto refusal = refuse_without_memory(*call.control, "a campaign"))
@@ -231,6 +222,56 @@ Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices, 
   co_return reply_with_new(campaign, slips, 201);
 }
 
+Answer create_campaign(Call call, Campaign campaign, CampaignRequest request) {
+  auto resolving = refuse_unknown_zones(call.control, request.plan.where);
+  std::optional<HttpResponse> refusal = co_await std::move(resolving);
+  if (refusal) co_return std::move(*refusal);
+  if (!request.id.empty()) {
+    auto looking = refuse_used_id(call.control, &campaign);
+    refusal = co_await std::move(looking);
+    if (refusal) co_return std::move(*refusal);
+  }
+  auto completing = resolve_rollout(&call, &request);
+  refusal = co_await std::move(completing);
+  if (refusal) co_return std::move(*refusal);
+  campaign.plan = request.plan;
+  auto checking = find_slips(call.control, &request);
+  Json slips = co_await std::move(checking);
+  add_token_warning(slips, request.plan, campaign.sender, call.control->wall());
+  auto selecting = devices_of_request(&call, &request);
+  std::optional<std::vector<Bytes>> devices = co_await std::move(selecting);
+  if (!devices) co_return lane_unreachable();
+  if (devices->size() > campaign_devices_max)
+    co_return refuse(413, "a campaign can reach at most 1,500,000 devices; narrow it");
+  if (!request.selection.empty() && selection_digest(request.plan, *devices) != request.selection) {
+    co_return refuse(409,
+                     "the selection has changed since the dry run, and nothing was sent; review it "
+                     "again");
+  }
+  if (request.rollout) campaign.rollout = Rollout::begin(*request.rollout, devices->size());
+  if (request.is_dry_run)
+    co_return reply_to_dry_run(call, std::move(campaign), *devices, std::move(slips));
+  if (devices->empty()) {
+    co_return refuse(409, "the campaign selects no device; " +
+                              (slips.contains("warnings") ? slips["warnings"][0].get<Bytes>()
+                                                          : Bytes{"see GET /v1/devices"}));
+  }
+  if (request.rollout && !request.plan.pattern.empty()) {
+    auto ordering = order_for_stages(call.control, std::move(*devices));
+    devices = co_await std::move(ordering);
+    if (!devices) co_return lane_unreachable();
+  }
+  Answer storing =
+      store_campaign(std::move(call), std::move(campaign), std::move(*devices), std::move(slips));
+  HttpResponse response = co_await std::move(storing);
+  co_return response;
+}
+
+void add_health(Json& result, const DeviceOutcome& outcome) {
+  result["health"] = rollout_health_names[static_cast<std::size_t>(outcome.health)];
+  result["health_reason"] = outcome.reason.empty() ? Json{} : Json(outcome.reason);
+}
+
 Json result_json(const Bytes& device, const std::optional<CommandOutcome>& outcome, bool was_sent) {
   if (!outcome)
     return {{"device", device},
@@ -244,6 +285,25 @@ Json result_json(const Bytes& device, const std::optional<CommandOutcome>& outco
 }
 
 }  // namespace
+
+HttpResponse no_such_campaign(const Bytes& id) {
+  return refuse(404, "there is no campaign '" + id.substr(0, 80) + "'");
+}
+
+awaitable<std::optional<HttpResponse>> resolve_chosen_campaign(Call* call) {
+  if (!finds_by_chosen_id(call->request)) co_return std::nullopt;
+  auto peeking = peek_campaigns(call->control);
+  const std::optional<StoredCampaigns> stored = co_await std::move(peeking);
+  if (!stored) co_return not_committed();
+  Bytes& id = call->request.path[2];
+  std::vector<ChosenIdMatch> matches;
+  for (const Campaign& each : stored->campaigns) {
+    if (each.id == id) co_return std::nullopt;
+    if (!id.empty() && chosen_id(each.sender, each.id) == id)
+      matches.push_back({each.id, each.sender.name});
+  }
+  co_return use_only_match(matches, id);
+}
 
 // POST /v1/campaigns
 Answer post_campaign(Call call) {
@@ -273,41 +333,10 @@ Answer post_campaign(Call call) {
     HttpResponse response = co_await std::move(repeating);
     co_return response;
   }
-  auto resolving = refuse_unknown_zones(call.control, request->plan.where);
-  std::optional<HttpResponse> refusal = co_await std::move(resolving);
-  if (refusal) co_return std::move(*refusal);
-  if (!request->id.empty()) {
-    auto looking = refuse_used_id(call.control, &*campaign);
-    refusal = co_await std::move(looking);
-    if (refusal) co_return std::move(*refusal);
-  }
   campaign->digest = digest;
-  campaign->plan = request->plan;
   campaign->sender = sender;
-  auto checking = find_slips(call.control, &*request);
-  Json slips = co_await std::move(checking);
-  add_token_warning(slips, request->plan, sender, call.control->wall());
-  auto selecting = devices_of_request(&call, &*request);
-  std::optional<std::vector<Bytes>> devices = co_await std::move(selecting);
-  if (!devices) co_return lane_unreachable();
-  if (devices->size() > campaign_devices_max)
-    co_return refuse(413, "a campaign can reach at most 1,500,000 devices; narrow it");
-  if (!request->selection.empty() &&
-      selection_digest(request->plan, *devices) != request->selection) {
-    co_return refuse(409,
-                     "the selection has changed since the dry run, and nothing was sent; review it "
-                     "again");
-  }
-  if (request->is_dry_run)
-    co_return reply_to_dry_run(call, std::move(*campaign), *devices, std::move(slips));
-  if (devices->empty()) {
-    co_return refuse(409, "the campaign selects no device; " +
-                              (slips.contains("warnings") ? slips["warnings"][0].get<Bytes>()
-                                                          : Bytes{"see GET /v1/devices"}));
-  }
-  Answer storing =
-      store_campaign(std::move(call), std::move(*campaign), std::move(*devices), std::move(slips));
-  HttpResponse response = co_await std::move(storing);
+  Answer creating = create_campaign(std::move(call), std::move(*campaign), std::move(*request));
+  HttpResponse response = co_await std::move(creating);
   co_return response;
 }
 
@@ -376,7 +405,7 @@ Answer cancel_campaign(Call call) {
                    "can reach their devices; see naru status, and repeat the request");
 }
 
-// GET /v1/campaigns/ID/results?state=&limit=&after=
+// GET /v1/campaigns/ID/results?state=&health=&limit=&after=
 Answer list_campaign_results(Call call) {
   const auto limit = number_parameter(call.request.query, "limit", {1, 1000, 100});
   if (!limit) co_return refuse(limit.error());
@@ -387,6 +416,9 @@ Answer list_campaign_results(Call call) {
     co_return refuse(400,
                      "state must be pending, erased or the state of a command, such as failed");
   }
+  const Bytes health = text_parameter(call.request.query, "health");
+  if (!health.empty() && std::ranges::count(rollout_health_names, health) == 0)
+    co_return refuse(400, "health must be a column of a stage, such as unhealthy or silent");
   auto resolving = resolve_chosen_campaign(&call);
   std::optional<HttpResponse> refusal = co_await std::move(resolving);
   if (refusal) co_return std::move(*refusal);
@@ -394,6 +426,8 @@ Answer list_campaign_results(Call call) {
   std::optional<Campaign> campaign = co_await std::move(reading);
   if (!campaign) co_return not_committed();
   if (campaign->version == 0) co_return no_such_campaign(campaign->id);
+  if (!health.empty() && !campaign->rollout)
+    co_return refuse(400, "only a campaign with stages has health");
 
   std::uint64_t place = *after;
   Json body;
@@ -407,8 +441,16 @@ Answer list_campaign_results(Call call) {
     auto applying = apply_batch(call.control, std::move(batch));
     const std::optional<CommandOutcomes> outcomes = co_await std::move(applying);
     if (!outcomes) co_return lane_unreachable();
+    std::optional<std::vector<JudgedDevice>> judged;
+    if (campaign->rollout) {
+      auto judging = judge_devices(call.control, &*campaign, place, *devices);
+      judged = co_await std::move(judging);
+      if (!judged) co_return lane_unreachable();
+    }
     for (std::size_t i = 0; i < devices->size() && wants_more(); ++i, ++place) {
       Json result = result_json((*devices)[i], (*outcomes)[i], place < campaign->sent);
+      if (judged) add_health(result, (*judged)[i]);
+      if (!health.empty() && result["health"] != Json(health)) continue;
       if (state.empty() || result["state"] == Json(state)) list.push_back(std::move(result));
     }
   }

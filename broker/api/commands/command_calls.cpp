@@ -10,6 +10,7 @@
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/mqtt/device_pattern.hpp"
 #include "broker/session/context/device_names.hpp"
+#include "broker/session/leader/lane_commands.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -66,11 +67,16 @@ void change_commands(ShardBatch batch, ShardCore& core, std::uint64_t request) {
       lanes.submit(batch.command, 0);
       continue;
     }
-    const CommandRow* const row =
-        lanes.lane(cluster::lane_of(device)).ledger().find(device, batch.command.id);
-    if (row != nullptr && (state_of(*row) <= CommandState::sent ||
-                           lanes.context().ask(&CommandDelivery::is_unacknowledged, *row)))
+    LaneState& lane = lanes.lane(cluster::lane_of(device));
+    // A batch that an earlier runner has sent can still be uncommitted.
+    const CommandRow* const row = lanes.commands().latest(lane, device, batch.command.id);
+    if (row == nullptr) continue;
+    if (batch.action != CommandBatch::Action::withdraw) {
+      lanes.commands().set_paused(lane, *row, batch.action == CommandBatch::Action::pause);
+    } else if (state_of(*row) <= CommandState::sent ||
+               lanes.context().ask(&CommandDelivery::is_unacknowledged, *row)) {
       lanes.cancel(device, batch.command.id, 0);
+    }
   }
   lanes.await_commits(batch.command.device, request);
 }
@@ -81,6 +87,11 @@ bool read_commands(const ShardBatch& batch, ShardCore& core, Json& outcomes) {
     if (core.tenure(lane) == 0) return false;
     const CommandRow* const row = core.lanes().lane(lane).ledger().find(device, batch.command.id);
     if (row == nullptr) continue;
+    // A write of the pause can have failed.
+    if (batch.action >= CommandBatch::Action::pause && !has_ended(state_of(*row)) &&
+        CommandHolds::find_pause(core.lanes().lane(lane), *row).value_or(PauseRow{}).is_paused !=
+            (batch.action == CommandBatch::Action::pause))
+      return false;
     outcomes[place] = {static_cast<unsigned>(state_of(*row)), row->steps.back().at,
                        row->result.size() <= outcome_result_bytes ? row->result : Bytes{}};
   }
@@ -149,14 +160,13 @@ std::vector<std::size_t> places_in(std::span<const Bytes> ids, const LaneSet& la
 }
 
 // Sends each leader its own devices. REQUIRES: the ids outlive the call.
-awaitable<LaneReplies> call_devices(Control* control, std::span<const Bytes> ids, Json call) {
+awaitable<LaneReplies> call_devices(Control* control, std::span<const Bytes> ids, Json call,
+                                    FleetHandler serve) {
   LaneSet lanes;
   for (const Bytes& id : ids) lanes.set(cluster::lane_of(id));
-  return call_fleet(control, lanes, std::move(call), answer_batch,
-                    [ids](Json& body, const LaneSet& led) {
-                      for (const std::size_t place : places_in(ids, led))
-                        body["devices"].push_back(ids[place]);
-                    });
+  return call_fleet(control, lanes, std::move(call), serve, [ids](Json& body, const LaneSet& led) {
+    for (const std::size_t place : places_in(ids, led)) body["devices"].push_back(ids[place]);
+  });
 }
 
 }  // namespace
@@ -199,25 +209,36 @@ awaitable<CommandCounts> count_commands(Control* control, Bytes id) {
   co_return counts;
 }
 
+awaitable<std::optional<Json>> call_for_devices(Control* control, std::span<const Bytes> ids,
+                                                Json call, FleetHandler serve) {
+  auto calling = call_devices(control, ids, std::move(call), serve);
+  const LaneReplies replies = co_await std::move(calling);
+  if (replies.gaps.lanes.any()) co_return std::nullopt;
+  Json outcomes = Json::array_t(ids.size());
+  for (const LaneReplies::Part& part : replies.parts) {
+    Json answer = part.json();
+    std::size_t i = 0;
+    for (const std::size_t place : places_in(ids, part.lanes))
+      outcomes[place] = std::move(answer.at("outcomes").at(i++));
+  }
+  co_return std::optional<Json>{std::in_place, std::move(outcomes)};
+}
+
 awaitable<std::optional<CommandOutcomes>> apply_batch(Control* control, CommandBatch batch) {
   Json call{{"op", "batch"},
             {"action", static_cast<unsigned>(batch.action)},
             {"id", batch.id},
             {"request", batch.request}};
   if (!batch.sender.name.empty()) call["sender"] = encode_base64(storage::encode_row(batch.sender));
-  auto calling = call_devices(control, batch.devices, std::move(call));
-  const LaneReplies replies = co_await std::move(calling);
-  if (replies.gaps.lanes.any()) co_return std::nullopt;
-  CommandOutcomes outcomes(batch.devices.size());
-  for (const LaneReplies::Part& part : replies.parts) {
-    const Json answer = part.json();
-    std::size_t i = 0;
-    for (const std::size_t place : places_in(batch.devices, part.lanes)) {
-      const Json& each = answer.at("outcomes").at(i++);
-      if (each.is_null()) continue;
-      outcomes[place] = {static_cast<CommandState>(each.at(0).get<unsigned>()),
-                         each.at(1).get<WallMillis>(), each.at(2).get<Bytes>()};
-    }
+  auto calling = call_for_devices(control, batch.devices, std::move(call), answer_batch);
+  const std::optional<Json> answers = co_await std::move(calling);
+  if (!answers) co_return std::nullopt;
+  CommandOutcomes outcomes;
+  for (const Json& each : *answers) {
+    auto& outcome = outcomes.emplace_back();
+    if (each.is_null()) continue;
+    outcome = {static_cast<CommandState>(each.at(0).get<unsigned>()), each.at(1).get<WallMillis>(),
+               each.at(2).get<Bytes>()};
   }
   co_return outcomes;
 }
@@ -232,7 +253,7 @@ awaitable<std::optional<std::vector<Bytes>>> find_unknown_devices(Control* contr
   std::vector<Bytes> unknown;
   for (std::size_t first = 0; first < ids.size(); first += ids_per_call) {
     const auto some = std::span{ids}.subspan(first, std::min(ids_per_call, ids.size() - first));
-    auto calling = call_devices(control, some, call);
+    auto calling = call_devices(control, some, call, answer_batch);
     const LaneReplies replies = co_await std::move(calling);
     if (replies.gaps.lanes.any()) co_return std::nullopt;
     for (const LaneReplies::Part& part : replies.parts) {

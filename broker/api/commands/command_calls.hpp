@@ -34,8 +34,9 @@ struct CommandCounts {
 awaitable<CommandCounts> count_commands(Control* control, Bytes id);
 
 struct CommandBatch {
-  // `withdraw` cancels a command unless its device has acknowledged it.
-  enum class Action : std::uint8_t { read, send, withdraw };
+  // `withdraw` cancels a command unless its device has acknowledged it. The last two need
+  // feature::rollouts.
+  enum class Action : std::uint8_t { read, send, withdraw, pause, resume };
   Action action = Action::read;
   Bytes id;
   Bytes request;  // To send: the JSON of a command, whose id is ignored.
@@ -51,6 +52,11 @@ struct CommandOutcome {
 using CommandOutcomes = std::vector<std::optional<CommandOutcome>>;
 // Returns the committed commands after the action.
 awaitable<std::optional<CommandOutcomes>> apply_batch(Control* control, CommandBatch batch);
+
+// Sends each leader the call with its own `devices`, and returns their `outcomes` in the order of
+// the ids. REQUIRES: the ids outlive the call.
+awaitable<std::optional<Json>> call_for_devices(Control* control, std::span<const Bytes> ids,
+                                                Json call, FleetHandler serve);
 
 // Returns those of the ids that are no known device, sorted.
 awaitable<std::optional<std::vector<Bytes>>> find_unknown_devices(Control* control,

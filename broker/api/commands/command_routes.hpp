@@ -26,6 +26,8 @@ Answer post_campaign(Call call);
 Answer list_campaigns(Call call);
 Answer get_campaign(Call call);
 Answer cancel_campaign(Call call);
+Answer pause_campaign(Call call);
+Answer resume_campaign(Call call);
 Answer list_campaign_results(Call call);
 
 }  // namespace naru::broker

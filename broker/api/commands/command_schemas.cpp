@@ -96,7 +96,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
     failed_percent!int The share of failures among the results
     min_results:int The number of results to wait for)"},
   {"CampaignRequest", "A new campaign", R"(
-    command!CommandRequest
+    command:CommandRequest Required without `firmware`. With it, only `expires_s`, `guard` and the name `naru-firmware`
     id:str Its name, and an idempotency key
     devices:[str] Select these devices
     match:str Select the known devices that match this pattern
@@ -106,7 +106,37 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
     start_at:int The time at which it starts
     rate:int The most devices a second
     abort:AbortThreshold
-    dry_run:bool Only count the devices)"},
+    dry_run:bool Only count the devices
+    reached_by:str Select the devices on which the campaign with this id has begun to act
+    firmware:FirmwareName
+    stages:[any] Growing shares or numbers of devices that end with "100%", such as [5, "10%", "100%"]
+    soak_s:int For how long a stage waits once it has enough results
+    healthy:str A condition on the reports of a device after its command has succeeded
+    report_within_s:int The time that a device has for those reports; 3,600 by default
+    enough_percent:int The share of a stage's reached devices that must have a result; 80 by default
+    pause_percent:int The share of them that pauses the rollout by being bad; 10 by default)"},
+  {"RolloutStage", "One stage, with the number of its devices in each RolloutHealth", R"(
+    devices!int The number of its devices
+    opened_at!int? The time at which it opened
+    pending!int They have no command
+    offline!int They are offline, and have not begun to act
+    in_progress!int The same, but online
+    unconfirmed!int They have begun to act, and their reports prove nothing yet
+    healthy!int They have succeeded, and satisfy `healthy`
+    unhealthy!int They have succeeded, and do not satisfy it
+    silent!int They were unconfirmed for more than `report_within_s`
+    failed!int They have reported `failed` or `rejected`
+    skipped!int Their commands have ended before they acted)"},
+  {"Rollout", "The stages of a campaign", R"(
+    stage!int The newest open stage, from 1
+    stages![RolloutStage]
+    reason!str? Why it waits or is paused
+    soak_until!int? The time at which the soak of the open stage ends
+    soak_s!int As in the request
+    healthy!str? As in the request
+    report_within_s!int As in the request
+    enough_percent!int As in the request
+    pause_percent!int As in the request)"},
   {"Campaign", "One command for many devices", R"(
     id!str Its name
     chosen_id:str The id that a token with command names chose; `id` also has that token's suffix
@@ -121,6 +151,8 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
     start_at!int The time of its start
     ended_at!int? The time of its end
     devices!int The number of its devices
+    firmware!FirmwareName?
+    rollout!Rollout?
     sender:str The caller that created it, as in the audit stream
     token_id:str The id of the sender's token
     totals!{int} The number of devices in each CampaignResultState
@@ -135,7 +167,9 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
     device!str The device
     state!CampaignResultState
     at!int? The time of that state
-    result!any The command's result)"},
+    result!any The command's result
+    health:RolloutHealth
+    health_reason:str? Why the device is unconfirmed, unhealthy or silent)"},
   {"CampaignResults", "A page of a campaign's results", R"(
     results![CampaignResult]
     next!str?)"},

@@ -49,7 +49,7 @@ std::vector<EnumSchema> enum_schemas() {
      "`self` is the responding node. `unknown`: not heard from since that node started."},
     {"MoveStep", "resting offering copying holding closing flushing loading asking",
      "The step of a lane move; `resting` without one. Replicated lanes move only by `copying`."},
-    {"ListenerProtocol", "http_api", "Present only for an API listener"},
+    {"ListenerProtocol", "http_api http_firmware", "Present only for an HTTP listener"},
     {"Protocol", "3.1 3.1.1 5.0 lorawan", "The MQTT version, or `lorawan`"},
     {"DisconnectReason", disconnect_reason_words(),
      "`connection_lost`: closed without DISCONNECT. `node_down`: the node stopped or was cut off. "
@@ -61,9 +61,12 @@ std::vector<EnumSchema> enum_schemas() {
      "`queued`: stored. `sent`: published. `delivered`: acknowledged by PUBACK. `accepted` and "
      "`running` are the device's reports of progress. All other states are final."},
     {"HoldReason", "clock restore", "A wrong clock, or a restore from a backup or another loss of data"},
-    {"CampaignState", "preparing scheduled running held completed cancelled aborted",
+    {"CampaignState", "preparing scheduled running paused held completed cancelled aborted",
      "`preparing`: storing its devices. `scheduled`: waiting for `start_at`. `held`: waiting for "
      "an operator after a restore. `completed`, `cancelled` and `aborted` are final."},
+    {"RolloutHealth",
+     "pending offline in_progress unconfirmed healthy unhealthy silent failed skipped",
+     "How far a campaign with stages has come on a device"},
     {"CampaignResultState", "pending erased" + command_state_words(),
      "The state of a device's command; `pending` if the campaign has not created it; `erased` if "
      "an erasure or the retention of commands has removed it"},

@@ -25,7 +25,7 @@ struct BodySchema {
 // Each is defined in the folder of its resource.
 extern const std::initializer_list<BodySchema> access_schemas, ca_schemas, alert_schemas,
     device_schemas, client_schemas, command_schemas, cluster_schemas, topic_schemas, stream_schemas,
-    sink_schemas;
+    sink_schemas, firmware_schemas;
 
 struct EnumSchema {
   BytesView name;

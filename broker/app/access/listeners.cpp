@@ -185,7 +185,7 @@ std::string device_ca_name(const Config& config) {
 
 bool may_accept_devices(const ListenerConfig& listener, const TlsContext& context,
                         const std::string& authority) {
-  return listener.require_certificate && !listener.is_api() &&
+  return listener.require_certificate && !listener.is_http() &&
          (!listener.capath.empty() ||
           std::ranges::count(context.terms(), authority, &TlsTerm::name) != 0);
 }
@@ -274,7 +274,7 @@ Result<std::vector<OpenListener>> open_listeners(const Config& config, std::uint
   const std::string device_ca = device_ca_name(config);
   for (const ListenerConfig& listener : config.listeners) {
     const std::size_t first = all.size();
-    const std::uint16_t sockets = listener.is_api() ? 1 : shards;
+    const std::uint16_t sockets = listener.is_http() ? 1 : shards;
     if (listener.is_unix) {
       auto open = open_path(listener, sockets);
       if (!open) return open.error();
@@ -309,7 +309,7 @@ Result<std::vector<OpenListener>> open_listeners(const Config& config, std::uint
     shared->websocket_origins = listener.websockets_origin;
     for (std::size_t i = first; i < all.size(); ++i) {
       all[i].listener = shared;
-      all[i].is_api = listener.is_api();
+      all[i].http_protocol = listener.http_protocol();
     }
   }
   if (all.empty()) return Error{Errc::invalid, "no listener could be opened"};

@@ -22,7 +22,7 @@ struct OpenListener {
   std::uint16_t port = 0;  // The real one, also where the kernel chose it; 0: a Unix socket.
   std::shared_ptr<Listener> listener;  // One for all addresses of a section.
   std::vector<int> sockets;            // One for each shard; the API has only one.
-  bool is_api = false;
+  BytesView http_protocol{};           // See ListenerConfig.
 
   void remove_path() const;  // Of a Unix socket.
 };

@@ -125,7 +125,7 @@ Result<void> NodeGate::load(const Config& config) {
                      assigned_id_prefix(listener.own_id_prefix.empty() ? access.auto_id_prefix
                                                                        : listener.own_id_prefix)},
                     listener.use_identity_as_username || listener.use_subject_as_username,
-                    !listener.is_api(),
+                    !listener.is_http(),
                     access.jwt_jwks_url,
                     access.jwt_jwks_refresh});
   }

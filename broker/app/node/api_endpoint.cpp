@@ -16,7 +16,7 @@
 namespace naru::broker {
 namespace {
 
-constexpr std::size_t default_api_connections = 1'024;
+constexpr std::size_t default_api_connections = 1'024, default_download_connections = 4'096;
 
 Screen screen_of(const Config& config, std::shared_ptr<ApiGuard> guard) {
   std::optional<DashboardFiles> files;
@@ -33,12 +33,15 @@ Screen screen_of(const Config& config, std::shared_ptr<ApiGuard> guard) {
 
 PublicSocket public_socket(const Config& config, const OpenListener& open, Screen screen) {
   const std::int64_t limit = open.listener->max_connections;
+  const ListenerConfig& listener_config = config.listeners.at(open.listener->number);
+  const std::size_t usual =
+      listener_config.is_api() ? default_api_connections : default_download_connections;
   return {open.sockets.front(),
-          limit <= 0 ? default_api_connections : static_cast<std::size_t>(limit),
+          limit <= 0 ? usual : static_cast<std::size_t>(limit),
           [listener = open.listener] { return listener->tls(); },
           std::move(screen),
           open.listener->trusted_proxies,
-          config.listeners.at(open.listener->number).api_origin};
+          listener_config.api_origin};
 }
 
 }  // namespace
@@ -73,7 +76,7 @@ void ApiEndpoint::serve(const Config& config, const OpenListener& open, Control&
     };
   }
   servers_.push_back(std::make_unique<HttpServer>(
-      first_->context(), public_socket(config, open, std::move(screen)), handler, carries_file));
+      first_->context(), public_socket(config, open, std::move(screen)), handler, body_kind_of));
 }
 
 Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenListener>& listeners,
@@ -100,16 +103,23 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
   boost::asio::io_context& io = first_->context();
   campaigns_ = std::make_unique<CampaignRunner>(io, control);
   history_ = std::make_unique<MetricHistory>(control);
-  const Handler api = make_api(control, {mirror_.get(), audit_.get(), campaigns_.get(),
-                                         history_.get(), &connect_, registry});
+  auto firmware = FirmwareService::open(config, *first_, control, *mirror_);
+  if (!firmware) return firmware.error();
+  firmware_ = std::move(*firmware);
+  const Handler api =
+      make_api(control, {mirror_.get(), audit_.get(), campaigns_.get(), history_.get(), &connect_,
+                         registry, firmware_ ? &firmware_->files() : nullptr});
   published_ = std::make_unique<PublishedCommands>(control, api, config.api_request_rate);
   if (registry != nullptr)
     provisioner_ = std::make_unique<Provisioner>(control, *registry, *mirror_);
-  servers_.push_back(std::make_unique<HttpServer>(io, config.api_socket, api, carries_file));
+  servers_.push_back(std::make_unique<HttpServer>(io, config.api_socket, api, body_kind_of));
   std::map<ListenerNumber, std::shared_ptr<ApiGuard>> guards;
+  std::vector<PublicSocket> downloads;
   for (const OpenListener& open : listeners) {
-    if (!open.is_api) continue;
     const ListenerNumber number = open.listener->number;
+    if (config.listeners.at(number).serves_firmware())
+      downloads.push_back(public_socket(config, open, nullptr));
+    if (!config.listeners.at(number).is_api()) continue;
     std::shared_ptr<ApiGuard>& guard = guards[number];
     if (!guard) {
       guard = std::make_shared<ApiGuard>(control, authenticator_of(number), config.api_request_rate,
@@ -120,15 +130,16 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
   // A single node has the records itself, so no valid token is ever turned down.
   if (config.cluster.name.empty())
     boost::asio::co_spawn(io, mirror_->refresh(), boost::asio::use_future).wait();
-  boost::asio::co_spawn(io, mirror_->follow(!guards.empty() || registry != nullptr),
+  boost::asio::co_spawn(io, mirror_->follow(!guards.empty() || registry != nullptr || firmware_),
                         boost::asio::detached);
+  campaigns_->publish_through(api);
   boost::asio::co_spawn(io, campaigns_->run(), boost::asio::detached);
   if (!guards.empty()) boost::asio::co_spawn(io, history_->run(), boost::asio::detached);
   for (const auto& server : servers_) {
     if (auto started = server->start(); !started) return started;
   }
   is_open_ = true;
-  return {};
+  return firmware_ ? firmware_->start(std::move(downloads)) : Result<void>{};
 }
 
 void ApiEndpoint::stop() {
@@ -137,6 +148,7 @@ void ApiEndpoint::stop() {
   if (history_) history_->stop();
   if (provisioner_) provisioner_->stop();
   if (published_) published_->stop();
+  if (firmware_) firmware_->stop();
   for (const auto& server : servers_) server->stop();
 }
 

@@ -23,6 +23,7 @@
 #include "broker/api/records/record_mirror.hpp"
 #include "broker/app/access/listeners.hpp"
 #include "broker/app/access/node_gate.hpp"
+#include "broker/app/node/firmware_service.hpp"
 #include "broker/net/http/http_server.hpp"
 #include "broker/net/http_client/http_caller.hpp"
 #include "broker/shard/loop/shards.hpp"
@@ -35,13 +36,14 @@ class ApiEndpoint {
  public:
   explicit ApiEndpoint(LocalConnect connect) : connect_(std::move(connect)) {}
 
-  // Takes over the sockets of the `http_api` listeners. Called on the main thread.
+  // Takes over the sockets of the HTTP listeners. Called on the main thread.
   Result<void> start(const Config& config, const std::vector<OpenListener>& listeners,
                      const NodeGate& gate, const Shards& shards, Control& control);
   // Called on shard 0. Each connection closes after its current response.
   void stop();
   void close() {
     provider_caller_.reset();
+    firmware_.reset();
     servers_.clear();
     campaigns_.reset();
   }
@@ -75,6 +77,7 @@ class ApiEndpoint {
   std::unique_ptr<MetricHistory> history_;
   std::unique_ptr<PublishedCommands> published_;
   std::unique_ptr<Provisioner> provisioner_;          // Null without a device CA.
+  std::unique_ptr<FirmwareService> firmware_;         // Null without firmware_url.
   std::unique_ptr<HttpCaller> provider_caller_;       // Null without single sign-on.
   std::vector<std::unique_ptr<HttpServer>> servers_;  // The first has the Unix socket.
   std::atomic<bool> is_open_{false};

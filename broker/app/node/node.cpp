@@ -153,6 +153,8 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
       catalog->alert_set && !catalog->alert_set->alerts().empty();
   settings.fleet.are_definitions_confirmed = catalog->is_confirmed;
   settings.fleet.behaviour = config.behaviour_or_newest();
+  settings.fleet.firmware_url = config_.firmware_url;
+  settings.fleet.fills_job_urls = config_.firmware_job_urls;
   add_command_settings(config, settings.fleet);
   for (const StreamConfig& stream : config.streams) {
     settings.stream_keys[stream.name] = keys_per_lane(stream.keys_max);
@@ -409,7 +411,7 @@ Result<void> Node::start_listeners() {
   if (!membership_.cluster)  // Its first client gets the behaviour of the option.
     asio::co_spawn(first, membership_.format->advance(&control_), asio::use_future).wait();
   for (const OpenListener& each : listeners_) {
-    for (std::size_t shard = 0; shard < shards_.size() && !each.is_api; ++shard) {
+    for (std::size_t shard = 0; shard < shards_.size() && each.http_protocol.empty(); ++shard) {
       const int fd = each.sockets[shard];
       Shard* const edge = shards_[shard].get();
       edge->post([edge, fd, to = each.listener](ShardCore&) { edge->listen(fd, *to); });

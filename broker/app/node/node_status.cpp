@@ -194,7 +194,7 @@ NodeFacts NodeStatus::gather() const {
   facts.sources = sources.facts();
   facts.bridges = gather_bridges(*this);
   for (const OpenListener& each : listeners)
-    facts.listeners.push_back({each.address, each.port, each.is_api});
+    facts.listeners.push_back({each.address, each.port, each.http_protocol});
   for (const StreamConfig& each : rules.streams()) {
     facts.streams.push_back({each.name, static_cast<std::uint64_t>(each.retention.count() / 1000),
                              each.retention_bytes});

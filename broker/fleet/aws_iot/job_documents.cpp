@@ -68,12 +68,12 @@ Bytes job_document(const verdict::Send& send) {
   return execution_document(send.command().name, send.command().payload);
 }
 
-Bytes job_execution_json(const CommandRow& row, const std::optional<verdict::Send>& send) {
+Bytes job_execution_json(const CommandRow& row, BytesView document) {
   JsonObjectWriter out;
   add_job_summary(out, row);
   add_job_state(out, row);
   out.text("thingName", row.device);
-  if (send) out.raw("jobDocument", job_document(*send));
+  if (!document.empty()) out.raw("jobDocument", document);
   return out.finish();
 }
 

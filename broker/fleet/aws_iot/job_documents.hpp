@@ -23,8 +23,8 @@ bool is_job_in_progress(CommandState state);
 // Counts the device's updates and the end of the job, from 1.
 std::uint64_t job_version(const CommandRow& row);
 Bytes job_document(const verdict::Send& send);
-// The execution has its document only with `send`.
-Bytes job_execution_json(const CommandRow& row, const std::optional<verdict::Send>& send);
+// `document` is empty, or comes from job_document().
+Bytes job_execution_json(const CommandRow& row, BytesView document);
 Bytes job_state_json(const CommandRow& row);
 // The job execution event of a job that has ended.
 Bytes job_event_topic(const CommandRow& row);

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "broker/fleet/firmware/lane_firmware.hpp"
 #include "broker/fleet/lane/device_replies.hpp"
 #include "broker/session/context/planted_fault.hpp"
 #include "broker/session/leader/device_event.hpp"
@@ -96,7 +97,7 @@ bool LaneJobs::is_job(const CommandRow& row) const {
 bool LaneJobs::is_held(LaneState& lane, const CommandRow& row) {
   using enum verdict::Wait::Reason;
   return waits_for(commands_.pass_gate(lane, row, CommandPurpose::preview),
-                   {clock, restore, sender, waiting_guard});
+                   {clock, restore, pause, sender, waiting_guard});
 }
 
 LaneJobs::Rows LaneJobs::pending(LaneState& lane, BytesView device) {
@@ -127,6 +128,12 @@ std::optional<verdict::Send> LaneJobs::allow_document(LaneState& lane, const Com
                                      ? CommandPurpose::started_job
                                      : CommandPurpose::reported_job;
   return send_of(commands_.pass_gate(lane, row, purpose));
+}
+
+Bytes LaneJobs::document_of(const std::optional<verdict::Send>& send, bool reaches_rule) {
+  if (!send) return {};
+  const Bytes document = job_document(*send);
+  return reaches_rule ? document : firmware_.fill_placeholders(*send, document);
 }
 
 const CommandRow* LaneJobs::next_job(LaneState& lane, const Rows& rows, bool is_fetch) {
@@ -161,6 +168,11 @@ void LaneJobs::on(const hop::StreamAppend& append, const AwsRequest& request) {
   UnitDraft unit{context_.units};
   Exchange exchange{context_.led(append.lane), request, AwsMessage{view.payload},
                     append.repeat != Repeat::none, unit};
+  // Only the thing's own connection is known in this lane, and just after a failover not even
+  // that. Any other connection has to subscribe.
+  const bool is_private = !is_command && view.sender == request.thing;
+  const Presence* const presence = is_private ? clients_.find(request.thing) : nullptr;
+  exchange.reaches_rule = presence == nullptr && replies_.has_rule(Bytes{view.topic} + "/accepted");
   const Outcome error = serve(exchange);
   if (error) {
     exchange.response.text(is_command ? "error" : "code", error->code);
@@ -171,10 +183,6 @@ void LaneJobs::on(const hop::StreamAppend& append, const AwsRequest& request) {
       execution_reply_topic(view.topic, is_command, error ? "rejected" : "accepted"),
       is_command ? exchange.response.finish()
                  : exchange.message.finish_response(exchange.response, context_.wall)};
-  // Only the thing's own connection is known in this lane, and just after a failover not even
-  // that. Any other connection has to subscribe.
-  const bool is_private = !is_command && view.sender == request.thing;
-  const Presence* const presence = is_private ? clients_.find(request.thing) : nullptr;
   if (presence != nullptr) reply.connection = presence->connection;
   reply.is_instruction = !is_command;
   replies_.add(request.thing, std::move(reply));
@@ -224,7 +232,8 @@ void LaneJobs::start_next(Exchange& exchange) {
   const CommandRow& job = *commands_.latest(exchange.lane, thing, id);
   // A job whose document has left must not stay in the queue.
   NARU_INVARIANT(!send || is_job_in_progress(state_of(job)));
-  exchange.response.raw("execution", job_execution_json(job, send));
+  exchange.response.raw("execution",
+                        job_execution_json(job, document_of(send, exchange.reaches_rule)));
 }
 
 LaneJobs::Outcome LaneJobs::describe(Exchange& exchange) {
@@ -235,7 +244,8 @@ LaneJobs::Outcome LaneJobs::describe(Exchange& exchange) {
               : find_job(exchange);
   if (row == nullptr) return is_next ? Outcome{} : no_execution(exchange.request.name);
   const auto send = is_fetch ? allow_document(exchange.lane, *row) : std::nullopt;
-  exchange.response.raw("execution", job_execution_json(*row, send));
+  exchange.response.raw("execution",
+                        job_execution_json(*row, document_of(send, exchange.reaches_rule)));
   return std::nullopt;
 }
 
@@ -271,7 +281,8 @@ LaneJobs::Outcome LaneJobs::update(Exchange& exchange) {
   if (error || message.flag("includeJobExecutionState", false)) {
     exchange.response.raw("executionState", job_state_json(*row));
   }
-  if (!error && send) exchange.response.raw("jobDocument", job_document(*send));
+  if (!error && send)
+    exchange.response.raw("jobDocument", document_of(send, exchange.reaches_rule));
   return error;
 }
 
@@ -435,7 +446,8 @@ std::optional<DeviceReplies::Reply> LaneJobs::next_notice(LaneState& lane, Bytes
   }
   JsonObjectWriter notice;
   if (next != nullptr)
-    notice.raw("execution", job_execution_json(*next, allow_document(lane, *next)));
+    notice.raw("execution", job_execution_json(*next, document_of(allow_document(lane, *next),
+                                                                  replies_.has_rule(topic))));
   return DeviceReplies::Reply::instruction(topic,
                                            AwsMessage{{}}.finish_response(notice, context_.wall));
 }

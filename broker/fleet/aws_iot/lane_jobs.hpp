@@ -17,18 +17,21 @@ namespace naru::broker {
 class LaneClients;
 class LaneCommands;
 class LaneOutboxes;
+class LaneFirmware;
 class Publisher;
 
 class LaneJobs {
  public:
   LaneJobs(LaneContext& context, const LaneClients& clients, LaneCommands& commands,
-           LaneOutboxes& outboxes, Publisher& publisher, DeviceReplies& replies)
+           LaneOutboxes& outboxes, Publisher& publisher, DeviceReplies& replies,
+           LaneFirmware& firmware)
       : context_(context),
         clients_(clients),
         commands_(commands),
         outboxes_(outboxes),
         publisher_(publisher),
-        replies_(replies) {}
+        replies_(replies),
+        firmware_(firmware) {}
 
   void on(const hop::StreamAppend& append, const AwsRequest& request);
   // Call after a command's record was applied. Publishes notify and notify-next.
@@ -51,6 +54,7 @@ class LaneJobs {
     bool is_repeat = false;  // Set if an earlier leader may have served it.
     UnitDraft& unit;
     JsonObjectWriter response{};
+    bool reaches_rule = false;  // Set if a rule reads the response.
   };
   using Outcome = std::optional<ExecutionError>;
 
@@ -86,6 +90,9 @@ class LaneJobs {
   // Returns nothing if the job is withdrawn, expired or stopped by its guard. Call it after
   // hand_out(), which has checked a job that is `delivered`.
   std::optional<verdict::Send> allow_document(LaneState& lane, const CommandRow& row);
+  // Returns the job's document, or an empty string without `send`. A download address is a secret,
+  // so a document that a rule reads keeps its placeholders.
+  Bytes document_of(const std::optional<verdict::Send>& send, bool reaches_rule);
   const CommandRow* next_job(LaneState& lane, const Rows& rows, bool is_fetch);
 
   LaneContext& context_;
@@ -94,6 +101,7 @@ class LaneJobs {
   LaneOutboxes& outboxes_;
   Publisher& publisher_;
   DeviceReplies& replies_;
+  LaneFirmware& firmware_;
 };
 
 }  // namespace naru::broker

@@ -16,7 +16,7 @@ constexpr std::uint32_t header_bytes_max = 16 * 1024;
 constexpr std::size_t unparsed_bytes_max = std::size_t{2} * header_bytes_max;
 constexpr std::uint64_t body_bytes_max = std::uint64_t{1024} * 1024;
 constexpr std::uint64_t file_bytes_max = 8 * body_bytes_max;
-constexpr Seconds write_timeout{60};
+constexpr Seconds write_timeout{60}, piece_timeout{60};
 
 HttpResponse response_to_error(const boost::system::error_code& error) {
   if (error == http::error::body_limit) {
@@ -68,8 +68,7 @@ Bytes chunk_of(BytesView piece) {
 }  // namespace
 
 HttpExchange::HttpExchange(HttpChannel& channel)
-    : channel_(channel),
-      parser_(std::make_unique<RequestParser>(header_bytes_max, file_bytes_max)) {}
+    : channel_(channel), parser_(std::make_unique<RequestParser>(header_bytes_max, UINT64_MAX)) {}
 
 HttpExchange::~HttpExchange() = default;
 
@@ -103,6 +102,7 @@ awaitable<HttpExchange::Failure> HttpExchange::read_header(HttpRequest* request)
   request->authorization = Bytes{header[http::field::authorization]};
   request->headers.if_none_match = Bytes{header[http::field::if_none_match]};
   request->headers.origin = Bytes{header[http::field::origin]};
+  request->headers.range = Bytes{header[http::field::range]};
   if (request->authorization.starts_with("AWS4-")) {
     for (const auto& field : header) {
       request->headers.of_signature.emplace_back(Bytes{field.name_string()}, Bytes{field.value()});
@@ -121,18 +121,55 @@ Bytes HttpExchange::forwarded_for() const {
   return values;
 }
 
-HttpExchange::Failure HttpExchange::refuse_file() {
-  parser_->body_limit(body_bytes_max);
-  if (parser_->content_length().value_or(0) <= body_bytes_max) return std::nullopt;
+HttpExchange::Failure HttpExchange::expect_body(BodyKind kind) {
+  const std::uint64_t size = parser_->content_length().value_or(0);
+  is_streamed_ = kind == BodyKind::streamed;
+  if (is_streamed_) {
+    unread_ = size;
+    if (!parser_->chunked()) return std::nullopt;
+    return refuse(411, "this upload needs the header Content-Length; send a file, not a pipe");
+  }
+  const std::uint64_t limit = kind == BodyKind::file ? file_bytes_max : body_bytes_max;
+  parser_->body_limit(limit);
+  if (size <= limit) return std::nullopt;
   return response_to_error(http::error::body_limit);
 }
 
-awaitable<HttpExchange::Failure> HttpExchange::read_body(HttpRequest* request) {
-  if (boost::beast::iequals(parser_->get()[http::field::expect], "100-continue")) {
-    auto writing = channel_.write("HTTP/1.1 100 Continue\r\n\r\n");
-    const bool is_written = co_await std::move(writing);
-    if (!is_written) co_return HttpResponse{0, {}, {}};
+awaitable<bool> HttpExchange::send_continue() {
+  if (std::exchange(has_continued_, true) ||
+      !boost::beast::iequals(parser_->get()[http::field::expect], "100-continue"))
+    co_return true;
+  auto writing = channel_.write("HTTP/1.1 100 Continue\r\n\r\n");
+  const bool is_written = co_await std::move(writing);
+  co_return is_written;
+}
+
+// The body bypasses the parser, so the connection ends after the response.
+awaitable<std::optional<Bytes>> HttpExchange::read_piece() {
+  if (unread_ == 0) co_return Bytes{};
+  channel_.set_deadline(piece_timeout);
+  auto continuing = send_continue();
+  bool is_open = co_await std::move(continuing);
+  if (is_open && channel_.input().empty()) {
+    auto reading = channel_.read();
+    is_open = co_await std::move(reading);
   }
+  channel_.clear_deadline();
+  if (!is_open) co_return std::nullopt;
+  Bytes piece = std::exchange(channel_.input(), {});
+  piece.resize(static_cast<std::size_t>(std::min<std::uint64_t>(piece.size(), unread_)));
+  unread_ -= piece.size();
+  co_return piece;
+}
+
+awaitable<HttpExchange::Failure> HttpExchange::read_body(HttpRequest* request) {
+  if (is_streamed_) {
+    request->upload = {unread_, [this] { return read_piece(); }};
+    co_return std::nullopt;
+  }
+  auto continuing = send_continue();
+  const bool is_written = co_await std::move(continuing);
+  if (!is_written) co_return HttpResponse{0, {}, {}};
   parser_->eager(true);
   auto reading = read_until(true);
   Failure failure = co_await std::move(reading);
@@ -142,16 +179,36 @@ awaitable<HttpExchange::Failure> HttpExchange::read_body(HttpRequest* request) {
 
 awaitable<bool> HttpExchange::respond(HttpResponse response, bool is_last) {
   const bool is_head = parser_->is_header_done() && parser_->get().method() == http::verb::head;
+  const bool keeps_alive = !is_last && parser_->is_done() && parser_->keep_alive();
+  if (response.length) {
+    auto sending = send_sized(std::move(response), keeps_alive, !is_head);
+    const bool is_sent = co_await std::move(sending);
+    co_return is_sent&& keeps_alive;
+  }
   if (response.more && !is_head) {
     auto streaming = stream(std::move(response));
     co_await std::move(streaming);
     co_return false;
   }
-  const bool keeps_alive = !is_last && parser_->is_done() && parser_->keep_alive();
   channel_.set_deadline(write_timeout);
   auto writing = channel_.write(whole_response(std::move(response), keeps_alive, !is_head));
   const bool is_written = co_await std::move(writing);
   co_return is_written&& keeps_alive;
+}
+
+awaitable<bool> HttpExchange::send_sized(HttpResponse response, bool keeps_alive, bool has_body) {
+  const std::uint64_t length = response.length.value_or(0);
+  std::optional<Bytes> piece = header_of(response) + (keeps_alive ? "" : "Connection: close\r\n") +
+                               "Content-Length: " + std::to_string(length) + "\r\n\r\n";
+  while (piece && !piece->empty()) {
+    channel_.set_deadline(write_timeout);
+    auto writing = channel_.write(std::move(*piece));
+    const bool is_written = co_await std::move(writing);
+    if (!is_written || !has_body) co_return is_written;
+    auto coming = response.more();
+    piece = co_await std::move(coming);
+  }
+  co_return piece.has_value();
 }
 
 // An interrupted response has no final chunk, so that the client notices and can resume.

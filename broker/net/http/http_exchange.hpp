@@ -30,18 +30,24 @@ class HttpExchange {
   awaitable<Failure> read_header(HttpRequest* request);
   // Returns the values of all X-Forwarded-For lines, joined by commas. Call after read_header().
   Bytes forwarded_for() const;
-  // Lowers the limit of the body from that of a file, 8 MiB, to 1 MiB.
-  Failure refuse_file();
+  // Refuses a body that is too large for its kind. Call it before read_body().
+  Failure expect_body(BodyKind kind);
+  // For a streamed body it only sets the request's upload, which borrows this exchange.
   awaitable<Failure> read_body(HttpRequest* request);
   // Returns true if the connection can take another request. `is_last` prevents that.
   awaitable<bool> respond(HttpResponse response, bool is_last);
 
  private:
   awaitable<Failure> read_until(bool is_whole);
+  awaitable<bool> send_continue();
+  awaitable<std::optional<Bytes>> read_piece();
   awaitable<void> stream(HttpResponse response);
+  awaitable<bool> send_sized(HttpResponse response, bool keeps_alive, bool has_body);
 
   HttpChannel& channel_;
   std::unique_ptr<RequestParser> parser_;
+  bool is_streamed_ = false, has_continued_ = false;
+  std::uint64_t unread_ = 0;  // Of a streamed body.
 };
 
 // Returns true for server-sent events, which continue until the client disconnects.

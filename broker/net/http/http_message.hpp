@@ -46,7 +46,21 @@ struct RequestHeaders {
   // Names and values of all headers, but only of a request with an AWS signature, which covers
   // them.
   std::vector<std::pair<Bytes, Bytes>> of_signature;
-  Bytes origin{};
+  Bytes origin{}, range{};
+};
+
+// How a request's body reaches its handler.
+enum class BodyKind : std::uint8_t {
+  usual,     // In `body`, with at most 1 MiB.
+  file,      // The same with 8 MiB.
+  streamed,  // Through `upload`, with any size.
+};
+
+// A body that the handler reads itself, before it returns.
+struct HttpUpload {
+  std::uint64_t size = 0;
+  // Returns the next piece, which is empty after the last, or nothing if the client is gone.
+  std::function<awaitable<std::optional<Bytes>>()> read = nullptr;
 };
 
 struct HttpRequest {
@@ -70,6 +84,7 @@ struct HttpRequest {
   Bytes source{};  // The name of the Kafka source that makes this request, if one does.
   // When it reached this machine. Empty for a request that a route makes.
   std::optional<Instant> arrival{};
+  HttpUpload upload{};
 };
 
 inline bool wants_events(const HttpRequest& request) {
@@ -88,6 +103,8 @@ struct HttpResponse {
   Bytes etag = {};     // If set, a client may cache the response and validate it with this tag.
   Bytes fields = {};   // Further header lines, each with its CRLF.
   bool is_uncommitted = false;  // Set by not_committed(). It is not sent to another node.
+  // If set, the body is that many bytes from `more`, and the connection can stay open after it.
+  std::optional<std::uint64_t> length{};
 };
 
 using Handler = std::function<awaitable<HttpResponse>(HttpRequest)>;

@@ -95,11 +95,11 @@ class HttpServer::Acceptor {
   using Ref = std::shared_ptr<Acceptor>;
 
   Acceptor(asio::io_context& io, std::string path, PublicSocket socket, Handler handler,
-           FileTest carries_file)
+           BodyTest body_kind_of)
       : path_(std::move(path)),
         public_(std::move(socket)),
         handler_(std::move(handler)),
-        carries_file_(carries_file),
+        body_kind_of_(body_kind_of),
         socket_(io),
         pause_(io) {}
 
@@ -128,7 +128,7 @@ class HttpServer::Acceptor {
   const std::string path_;
   const PublicSocket public_;
   const Handler handler_;
-  const FileTest carries_file_;
+  const BodyTest body_kind_of_;
   asio::basic_socket_acceptor<Protocol> socket_;
   asio::steady_timer pause_;
   std::list<ConnectionRef> connections_;  // Oldest first.
@@ -284,8 +284,8 @@ awaitable<bool> HttpServer::Acceptor::exchange(Ref self, ConnectionRef connectio
   bool is_last = response.has_value();
   if (is_revoked(*connection)) co_return false;
   if (!response) response = parse_target_of(request);
-  if (!response && (carries_file_ == nullptr || !carries_file_(request)))
-    response = http.refuse_file();
+  if (!response)
+    response = http.expect_body(body_kind_of_ != nullptr ? body_kind_of_(request) : BodyKind{});
   const Bytes cors = cors_fields(request, public_.origins);
   if (!response && is_public()) response = answer_preflight(request, public_.origins);
   if (!response && is_public()) response = public_.screen(request);
@@ -321,6 +321,7 @@ awaitable<bool> HttpServer::Acceptor::exchange(Ref self, ConnectionRef connectio
   if (is_reconnect && (response->status == 503 || response->status == 429))
     response = {200, ": " + response->body + "\nretry: 1000\n", {}, "text/event-stream"};
   response->fields += cors;
+  if (response->length) connection->is_authenticated = true;  // Only a valid address gets a file.
   const std::size_t follows = is_event_stream(*response) ? 1 : 0;
   followers_ += follows;
   auto responding = http.respond(std::move(*response), is_last || is_stopped_);
@@ -360,14 +361,14 @@ void HttpServer::Acceptor::answer(const Ref& self, HttpRequest request,
 // ---- the server --------------------------------------------------------------------------------
 
 HttpServer::HttpServer(asio::io_context& io, std::string path, Handler handler,
-                       FileTest carries_file)
+                       BodyTest body_kind_of)
     : acceptor_(std::make_shared<Acceptor>(io, std::move(path), PublicSocket{}, std::move(handler),
-                                           carries_file)) {}
+                                           body_kind_of)) {}
 
 HttpServer::HttpServer(asio::io_context& io, PublicSocket socket, Handler handler,
-                       FileTest carries_file)
+                       BodyTest body_kind_of)
     : acceptor_(std::make_shared<Acceptor>(io, "", std::move(socket), std::move(handler),
-                                           carries_file)) {}
+                                           body_kind_of)) {}
 
 HttpServer::~HttpServer() { stop(); }
 

@@ -1,7 +1,7 @@
 // broker/net/http/http_server.hpp
 //
 // HttpServer accepts HTTP/1.1 connections on one listening socket and gives their requests to a
-// handler. The socket is either the API's Unix socket, or one of an `http_api` listener.
+// handler. The socket is the API's Unix socket, or one of an HTTP listener.
 //
 // Does IO. Used on the thread of its io_context; only start() may be called on another one.
 // What the handler and the screen refer to must outlive the server.
@@ -33,14 +33,14 @@ struct PublicSocket {
 
 class HttpServer {
  public:
-  // Sees a request before its body is read. Returns true if the body may have the size of a file.
-  using FileTest = bool (*)(const HttpRequest&);
+  // Sees a request before its body is read. Null means BodyKind::usual.
+  using BodyTest = BodyKind (*)(const HttpRequest&);
 
   // Serves the broker's user and root on a Unix socket; see api_socket.hpp.
   HttpServer(boost::asio::io_context& io, std::string path, Handler handler,
-             FileTest carries_file = nullptr);
+             BodyTest body_kind_of = nullptr);
   HttpServer(boost::asio::io_context& io, PublicSocket socket, Handler handler,
-             FileTest carries_file = nullptr);
+             BodyTest body_kind_of = nullptr);
   ~HttpServer();  // Stops.
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;

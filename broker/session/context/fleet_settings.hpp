@@ -51,6 +51,9 @@ struct FleetSettings {
   // alert then does not count as deleted.
   bool are_definitions_confirmed = true;
   Behaviour behaviour = newest_behaviour;  // It can change while narud runs.
+  // These never change while narud runs. The URL is empty if firmware is not served.
+  Bytes firmware_url{};
+  bool fills_job_urls = false;
 };
 
 }  // namespace naru::broker

@@ -50,6 +50,10 @@ TopicClass classify_dollar_topic(const ShardSettings& settings, BytesView topic,
   if (topic.starts_with("$events/alerts/") && fleet.streams.reserves_topics) return forbidden_topic;
   if (const auto state = parse_state_topic(topic))
     return classify_state_topic(settings, *state, sender, is_own_bridge);
+  if (!fleet.firmware_url.empty() && topic.starts_with(firmware_topics)) {
+    if (topic != firmware_topic(sender, "request")) return forbidden_topic;
+    return {TopicKind::device_request, false, topic.substr(firmware_topics.size(), sender.size())};
+  }
   if (!fleet.aws_iot || !is_aws_topic(topic)) return {};
   if (const auto request = parse_aws_request(topic))
     return {TopicKind::device_request, false, request->thing};

@@ -6,6 +6,7 @@
 //   $state/ID/get, $state/ID/update             requests, from the device
 //   $state/ID/OPERATION/accepted or /rejected   responses
 //   $state/ID/delta                             the desired values that are not reported yet
+//   $firmware/ID/request, $firmware/ID/response  the steps of a firmware update
 //
 // Pure functions. Any thread.
 #pragma once
@@ -21,6 +22,11 @@ Bytes event_topic(BytesView kind, BytesView device);
 Bytes state_topic(BytesView device, BytesView operation);
 // Returns true if the id can be one level of a topic.
 bool has_state_topics(BytesView device);
+
+inline constexpr BytesView firmware_topics = "$firmware/";
+inline Bytes firmware_topic(BytesView device, BytesView last_level) {
+  return Bytes{firmware_topics}.append(device).append("/").append(last_level);
+}
 
 struct StateTopic {
   BytesView device, operation;

@@ -1,0 +1,33 @@
+// broker/api/commands/rollout_calls.hpp
+//
+// The lane call that judges the devices of a rollout. It needs feature::rollouts.
+//
+//   op       request                               answer
+//   judge    id, healthy, report_within_s, devices outcomes: [health, reason, acted, online] each
+//
+// Coroutines on shard 0.
+#pragma once
+
+#include "broker/api/commands/campaign.hpp"
+
+namespace naru::broker {
+
+struct JudgedDevice : DeviceOutcome {
+  bool is_online = false;
+};
+// In the order of the devices, which begin at the place `first` of the campaign's list. Returns
+// nothing if a lane did not answer. REQUIRES: the campaign outlives the call.
+awaitable<std::optional<std::vector<JudgedDevice>>> judge_devices(Control* control,
+                                                                  const Campaign* campaign,
+                                                                  std::uint64_t first,
+                                                                  std::vector<Bytes> devices);
+// Returns the devices on which the campaign's command has begun to act.
+awaitable<std::optional<std::vector<Bytes>>> find_reached_devices(Control* control,
+                                                                  Campaign campaign);
+// Shuffles the devices, so that a stage is no block of similar ids, and puts online ones first.
+awaitable<std::optional<std::vector<Bytes>>> order_for_stages(Control* control,
+                                                              std::vector<Bytes> devices);
+
+Answer answer_judge_call(Control* control, Json call);  // A leader's side.
+
+}  // namespace naru::broker

@@ -1,0 +1,118 @@
+// broker/api/commands/rollout_routes.cpp
+//
+// Pausing and resuming a rollout, and what a new rollout needs beyond a campaign. These run on the
+// node that leads the record set.
+#include "broker/api/commands/rollout_routes.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/call/control.hpp"
+#include "broker/api/commands/campaign_runner.hpp"
+#include "broker/api/commands/command_routes.hpp"
+#include "broker/api/commands/rollout_calls.hpp"
+#include "broker/api/commands/rollout_request.hpp"
+#include "broker/api/devices/device_filter.hpp"
+#include "broker/api/records/firmware_catalogue.hpp"
+#include "broker/api/records/record_mirror.hpp"
+
+namespace naru::broker {
+namespace {
+
+constexpr std::uint64_t pause_wait_seconds = 10;
+
+awaitable<std::optional<HttpResponse>> resolve_firmware(const Call* call, CampaignPlan* plan,
+                                                        FirmwareImage image) {
+  if (call->firmware == nullptr)
+    co_return refuse(409, "firmware is not turned on; set firmware_url on every node, and restart");
+  auto refreshing = call->mirror->refresh();
+  const bool is_current = co_await std::move(refreshing);
+  if (!is_current) co_return not_committed();
+  const std::optional<FirmwareFile> file = find_firmware(*call->mirror->records(), image);
+  if (!file || file->key.empty()) {
+    co_return refuse(409, "the catalogue has no file " + image.name + ' ' + image.version +
+                              "; see naru firmware list");
+  }
+  set_firmware_payload(*plan, *file);
+  co_return std::nullopt;
+}
+
+awaitable<std::optional<HttpResponse>> resolve_reached(Control* control, CampaignRequest* request) {
+  auto reading = read_campaign(control, request->reached_by);
+  std::optional<Campaign> earlier = co_await std::move(reading);
+  if (!earlier) co_return not_committed();
+  const Bytes title = "campaign '" + earlier->id.substr(0, 80) + "'";
+  if (earlier->version == 0) co_return refuse(409, "reached_by: there is no " + title);
+  if (earlier->can_be_cancelled() && !request->is_dry_run)
+    co_return refuse(409, "the " + title + " can reach further devices; cancel it first");
+  auto finding = find_reached_devices(control, std::move(*earlier));
+  std::optional<std::vector<Bytes>> devices = co_await std::move(finding);
+  if (!devices) co_return not_committed();
+  if (devices->empty() && !request->is_dry_run)
+    co_return refuse(409, "the " + title + " has reached no device");
+  request->devices = std::move(*devices);
+  co_return std::nullopt;
+}
+
+Answer change_pause(Call call, bool pauses) {
+  auto resolving = resolve_chosen_campaign(&call);
+  std::optional<HttpResponse> refusal = co_await std::move(resolving);
+  if (refusal) co_return std::move(*refusal);
+  bool is_stored = false;
+  // The runner's own writes can come between the read and the write.
+  for (const Patience patience{call.request, pause_wait_seconds}; !patience.over();) {
+    auto reading = read_campaign(call.control, call.request.path[2]);
+    std::optional<Campaign> campaign = co_await std::move(reading);
+    if (!campaign) co_return not_committed();
+    if (campaign->version == 0) co_return no_such_campaign(campaign->id);
+    const Json json = campaign_json(*campaign, call.control->wall());
+    if (!campaign->rollout)
+      co_return refuse(409, "only a campaign with stages can pause; cancel this one instead");
+    if (campaign->stage != Campaign::Stage::running)
+      co_return refuse(409, "the campaign is " + json.at("state").get<Bytes>());
+    Rollout& rollout = *campaign->rollout;
+    // A rollout that halts again at once must not be resumed a second time.
+    if (!is_stored && (pauses ? rollout.pause() : rollout.resume())) {
+      auto writing = write_rollout(call.control, &*campaign);
+      is_stored = co_await std::move(writing);
+      call.campaigns->wake();
+      continue;
+    }
+    is_stored = true;
+    const bool is_waiting = pauses && call.control->wall() >= campaign->plan.start_at &&
+                            rollout.followed != Rollout::all_followed;
+    if (!is_waiting) co_return reply(json);
+    auto pausing = Patience::pause();
+    co_await std::move(pausing);
+  }
+  if (!is_stored) co_return not_committed();
+  co_return refuse(503,
+                   "the campaign is paused, but some of its commands are not held yet and can "
+                   "reach their devices; see naru status, and repeat the request");
+}
+
+}  // namespace
+
+awaitable<std::optional<HttpResponse>> resolve_rollout(const Call* call, CampaignRequest* request) {
+  std::optional<HttpResponse> refusal;
+  if (request->rollout) {
+    auto checking = refuse_unknown_zones(call->control, request->rollout->healthy);
+    refusal = co_await std::move(checking);
+  }
+  if (!refusal && request->firmware) {
+    auto resolving = resolve_firmware(call, &request->plan, *request->firmware);
+    refusal = co_await std::move(resolving);
+  }
+  if (!refusal && !request->reached_by.empty()) {
+    auto resolving = resolve_reached(call->control, request);
+    refusal = co_await std::move(resolving);
+  }
+  co_return refusal;
+}
+
+// POST /v1/campaigns/ID/pause
+Answer pause_campaign(Call call) { return change_pause(std::move(call), true); }
+
+// POST /v1/campaigns/ID/resume
+Answer resume_campaign(Call call) { return change_pause(std::move(call), false); }
+
+}  // namespace naru::broker

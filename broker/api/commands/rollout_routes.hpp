@@ -1,0 +1,17 @@
+// broker/api/commands/rollout_routes.hpp
+//
+// What the routes of campaigns and those of rollouts need of each other. Used on shard 0.
+#pragma once
+
+#include "broker/api/commands/campaign.hpp"
+
+namespace naru::broker {
+
+// Completes the request from the catalogue and from the campaign of `reached_by`, or refuses it.
+awaitable<std::optional<HttpResponse>> resolve_rollout(const Call* call, CampaignRequest* request);
+
+// Replaces a chosen id in the request's path with the stored one. See own_ids.hpp.
+awaitable<std::optional<HttpResponse>> resolve_chosen_campaign(Call* call);
+HttpResponse no_such_campaign(const Bytes& id);
+
+}  // namespace naru::broker

@@ -1,0 +1,33 @@
+// broker/api/commands/rollout_steps.hpp
+//
+// RolloutSteps does for CampaignRunner what only a campaign with stages needs. It pauses and
+// resumes the open commands, publishes the event of a halt, and counts the devices' outcomes for
+// Rollout. Each step handles one batch. A change is stored before anything follows from it.
+//
+// Used on shard 0. One for each rollout, owned by CampaignRunner. A new one begins its count anew.
+#pragma once
+
+#include "broker/api/commands/campaign.hpp"
+
+namespace naru::broker {
+
+class RolloutSteps {
+ public:
+  enum class Result : std::uint8_t {
+    idle,
+    counting,  // The runner may go on with this campaign, and should call again at once.
+    changed,   // The campaign must be read again first.
+    failed,    // The same, after a pause.
+  };
+  // `api` takes the request that publishes an event. REQUIRES: the campaign has a rollout.
+  awaitable<Result> step(Control* control, const Handler* api, Campaign* campaign);
+
+ private:
+  awaitable<Result> count(Control* control, Campaign* campaign);
+
+  std::vector<StageCounts> counts_;  // Of the devices before `place_`.
+  std::uint64_t place_ = 0;
+  Instant count_at_;
+};
+
+}  // namespace naru::broker
