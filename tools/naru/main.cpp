@@ -93,7 +93,7 @@ void add_commands(CLI::App& app, Invocation& invocation) {
       headings.emplace_back(added, heading);
   };
   add_task("Support devices", {add_devices_command, add_history_commands, add_cmd_command,
-                               add_campaign_command, add_held_command});
+                               add_campaign_command, add_firmware_command, add_held_command});
   add_task("Inspect MQTT", {add_pub_command, add_sub_command, add_clients_command,
                             add_subscriptions_command, add_retained_command});
   add_task("Define data flows, alerts and access",

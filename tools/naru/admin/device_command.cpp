@@ -173,6 +173,8 @@ Outcome run_send(const Invocation& invocation, const SendOptions& options) {
     return Error{Errc::invalid,
                  "--start, --rate, --abort-percent and --dry-run need --match, --where or --list"};
   }
+  if (!options.campaign.is_campaign() && !options.campaign.rollout.fields().empty())
+    return Error{Errc::invalid, "--stages and its options need --match, --where, --tag or --list"};
   if (!options.timeout.empty() && !options.wait) print_error("--timeout is ignored without --wait");
   auto broker = ControlClient::open(invocation.api);
   if (!broker) return broker.error();

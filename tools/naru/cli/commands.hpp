@@ -44,6 +44,7 @@ void add_context_command(CLI::App& app, Invocation& invocation);
 void add_ca_command(CLI::App& app, Invocation& invocation);
 void add_devices_command(CLI::App& app, Invocation& invocation);
 void add_history_commands(CLI::App& app, Invocation& invocation);  // After devices.
+void add_firmware_command(CLI::App& app, Invocation& invocation);
 void add_campaign_command(CLI::App& app, Invocation& invocation);
 void add_definition_commands(CLI::App& app, Invocation& invocation);  // After rule and stream.
 void add_demo_command(CLI::App& app, Invocation& invocation);

@@ -2,6 +2,7 @@
 #include "tools/naru/cli/control_client.hpp"
 
 #include <cerrno>
+#include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <vector>
@@ -62,6 +63,23 @@ Error unreachable(const RemoteApi& api, CURLcode code) {
   }
   return {Errc::unavailable, "the broker is not responding on " + api.url + ": " +
                                  curl_easy_strerror(code) + "; " + remedy};
+}
+
+using OpenFile = std::unique_ptr<std::FILE, int (*)(std::FILE*)>;
+
+// libcurl then asks with `Expect: 100-continue`, so a refusal comes before a large upload.
+Result<OpenFile> set_upload(CURL* easy, const std::string& path) {
+  struct stat found{};
+  if (stat(path.c_str(), &found) == 0 && !S_ISREG(found.st_mode))
+    return Error{Errc::invalid, path + " is not a regular file"};
+  OpenFile file{std::fopen(path.c_str(), "rbe"), &std::fclose};
+  if (!file) return Error{Errc::invalid, "cannot read " + path + ": " + std::strerror(errno)};
+  curl_easy_setopt(easy, CURLOPT_UPLOAD, 1L);
+  curl_easy_setopt(easy, CURLOPT_READDATA, file.get());
+  curl_easy_setopt(easy, CURLOPT_INFILESIZE_LARGE, static_cast<curl_off_t>(found.st_size));
+  curl_easy_setopt(easy, CURLOPT_LOW_SPEED_LIMIT, 1L);
+  curl_easy_setopt(easy, CURLOPT_LOW_SPEED_TIME, 300L);
+  return file;
 }
 
 Errc errc_of(long status) {
@@ -199,6 +217,9 @@ Result<ControlClient::Answer> ControlClient::perform(const Request& request) {
     curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE,
                      static_cast<curl_off_t>(request.body.size()));
   }
+  const auto upload =
+      request.file.empty() ? OpenFile{nullptr, &std::fclose} : set_upload(easy, request.file);
+  if (!upload) return upload.error();
   const CURLcode code = curl_easy_perform(easy);
   if (code != CURLE_OK) {
     long os_error = 0;

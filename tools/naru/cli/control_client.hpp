@@ -49,6 +49,7 @@ class ControlClient {
     Millis wait{0};         // How long the broker may hold a long poll.
     Millis limit{10'000};   // For all else.
     long also_good = 0;     // A status whose JSON is an answer, no error.
+    std::string file = {};  // The path of a file that is streamed as the body.
   };
   // The answer's JSON. An error of the broker keeps its sentence: not_found for 404, refused for
   // 401, 403 and 409, invalid for other 4xx, busy for 503, io for other 5xx; unavailable when

@@ -28,7 +28,7 @@ constexpr Millis progress_interval{300};
 constexpr std::uint64_t bar_cells = 30;
 
 struct CampaignChoice {
-  std::string id, state;
+  std::string id, state, health;
   bool waits = false;
 };
 
@@ -49,11 +49,22 @@ std::string progress_line(const Json& campaign) {
     if (total == 0 && state != "succeeded" && state != "failed") continue;
     results.append(results.empty() ? "" : ", ").append(std::to_string(total) + " ").append(state);
   }
+  const Json reason = find_member(campaign, "rollout.reason");
   const auto filled =
       static_cast<std::size_t>(ended * bar_cells / std::max<std::uint64_t>(devices, 1));
   return "[" + std::string(filled, '#') + std::string(bar_cells - filled, '-') + "] " +
          std::to_string(ended) + "/" + std::to_string(devices) + "  " + results + "  " +
-         member_cell(campaign, "state");
+         member_cell(campaign, "state") + (reason.is_null() ? "" : ": " + cell(reason));
+}
+
+// "stage 1: 20 devices", on a line for each. Empty for a campaign without stages.
+std::string stage_sizes_text(const Json& campaign) {
+  std::string text;
+  std::size_t number = 0;
+  for (const Json& stage : find_member(campaign, "rollout.stages"))
+    text += "stage " + std::to_string(++number) + ": " + count_text(stage.at("devices"), "device") +
+            "\n";
+  return text;
 }
 
 // A terminal gets one line that is redrawn; anything else a line for each change.
@@ -63,7 +74,8 @@ Outcome follow_campaign(ControlClient& broker, Json campaign, bool json, Instant
   Absence absence;
   for (std::string shown;; std::this_thread::sleep_for(progress_interval)) {
     const bool has_ended = !campaign.at("ended_at").is_null();
-    const bool is_last = has_ended || SystemClock{}.now() >= deadline;
+    const bool is_paused = campaign.at("state") == Json("paused");
+    const bool is_last = has_ended || is_paused || SystemClock{}.now() >= deadline;
     const std::string line = json ? json_text(campaign) : progress_line(campaign);
     if (redraws) {
       std::printf("\r%s\x1b[K%s", line.c_str(), is_last ? "\n" : "");
@@ -76,6 +88,7 @@ Outcome follow_campaign(ControlClient& broker, Json campaign, bool json, Instant
       return Json(total_of(campaign, "succeeded")) == campaign.at("devices") ? ExitCode::done
                                                                              : ExitCode::not_done;
     }
+    if (is_paused) return ExitCode::not_done;
     if (is_last)
       return Error{
           Errc::refused,
@@ -140,7 +153,7 @@ Result<Json> review_and_post(ControlClient& broker, const CampaignOptions& optio
   if (!reviews || options.is_dry_run) return answer;
   if (answer->contains("warnings") && answer->at("devices") != Json(0)) {
     const auto meant =
-        options.confirmation.require(broker, in_quotes(member_cell(body, "command.name")) +
+        options.confirmation.require(broker, in_quotes(member_cell(*answer, "command.name")) +
                                                  " would go to " + preview_text(*answer));
     if (!meant) return meant.error();
   }
@@ -162,6 +175,34 @@ Result<WallMillis> parse_start(const std::string& text) {
   return now + static_cast<WallMillis>(delay->count());
 }
 
+Result<Json> campaign_body(const CampaignOptions& options, CampaignStart start) {
+  Json body{{"id", find_member(start.command, "id")}};
+  start.command.erase("id");
+  body["command"] = std::move(start.command);
+  if (options.is_list) {
+    auto devices = read_device_list(start.target);
+    if (!devices) return devices.error();
+    body["devices"] = std::move(*devices);
+  } else if (!start.target.empty()) {
+    body["match"] = start.target;
+  }
+  if (!options.where.empty()) body["where"] = options.where;
+  const auto tags = parse_tag_arguments(options.tags);
+  if (!tags) return tags.error();
+  if (!tags->empty()) body["tags"] = *tags;
+  if (options.rate != 0) body["rate"] = options.rate;
+  if (options.abort_percent != 0) body["abort"]["failed_percent"] = options.abort_percent;
+  if (options.abort_min_results != 0) body["abort"]["min_results"] = options.abort_min_results;
+  if (!options.start.empty()) {
+    const auto time = parse_start(options.start);
+    if (!time) return time.error();
+    body["start_at"] = *time;
+  }
+  body.update(options.rollout.fields());
+  body.update(start.fields);
+  return body;
+}
+
 Outcome list_campaigns(ControlClient& broker, bool json) {
   return print_list_in(broker.get("/v1/campaigns"), "campaigns",
                        {{"ID", "id"},
@@ -175,7 +216,15 @@ Outcome list_campaigns(ControlClient& broker, bool json) {
 
 Outcome print_campaign(const Result<Json>& campaign, bool json) {
   if (!campaign) return with_remedy(campaign.error(), "`naru campaign list` lists them");
-  print_object(*campaign, json);
+  const std::string stages = output_shape(json) == Shape::aligned ? stages_text(*campaign) : "";
+  Json shown = *campaign;
+  if (!stages.empty()) {
+    for (const char* const name : {"stages", "reason", "soak_until"}) shown["rollout"].erase(name);
+  } else if (!json && find_member(shown, "rollout").is_null()) {
+    for (const char* const name : {"rollout", "firmware"}) shown.erase(name);
+  }
+  print_object(shown, json);
+  if (!stages.empty()) print("\n" + stages);
   return ExitCode::done;
 }
 
@@ -192,9 +241,26 @@ Outcome cancel_campaign(ControlClient& broker, bool json, const CampaignChoice& 
       json);
 }
 
+template <bool pauses>
+Outcome change_pause(ControlClient& broker, bool json, const CampaignChoice& choice) {
+  const std::string path = campaign_path(choice.id) + (pauses ? "/pause" : "/resume");
+  return print_campaign(broker.call({.method = "POST", .path = path, .limit = cluster_change_time}),
+                        json);
+}
+
 Outcome list_results(ControlClient& broker, bool json, const CampaignChoice& choice) {
-  const std::string path =
+  std::string path =
       campaign_path(choice.id) + "/results?state=" + percent_encode(choice.state) + "&";
+  if (!choice.health.empty()) {
+    path += "health=" + percent_encode(choice.health) + "&";
+    return print_pages(broker, {.path = path, .name = "results"},
+                       {{"DEVICE", "device"},
+                        {"STATE", "state"},
+                        {"SINCE", "at"},
+                        {"REASON", "health_reason"},
+                        {"RESULT", "result"}},
+                       json);
+  }
   return print_pages(
       broker, {.path = path, .name = "results"},
       {{"DEVICE", "device"}, {"STATE", "state"}, {"SINCE", "at"}, {"RESULT", "result"}}, json);
@@ -208,6 +274,11 @@ void add_campaign_options(CLI::App& send, CampaignOptions& options) {
   send.add_flag("--match", options.is_pattern,
                 "Start a campaign: DEVICE is a pattern, in which * is any text")
       ->excludes(list);
+  add_selection_options(send, options, list);
+  add_pace_options(send, options);
+}
+
+void add_selection_options(CLI::App& send, CampaignOptions& options, CLI::Option* list) {
   add_nonempty(send, "--where", "CONDITION", options.where,
                "Like --match, but only for devices whose reported state satisfies this")
       ->excludes(list);
@@ -217,6 +288,10 @@ void add_campaign_options(CLI::App& send, CampaignOptions& options) {
       ->allow_extra_args(false)
       ->check(refuse_empty)
       ->excludes(list);
+}
+
+void add_pace_options(CLI::App& send, CampaignOptions& options) {
+  options.rollout.add_flags(send);
   add_nonempty(send, "--start", "TIME", options.start,
                "Start the campaign at this time, or after a delay such as +10m");
   send.add_option("--rate", options.rate, "Send to at most this many devices a second")
@@ -233,30 +308,18 @@ void add_campaign_options(CLI::App& send, CampaignOptions& options) {
   options.confirmation.add_flag(send);
 }
 
-Outcome start_campaign(ControlClient& broker, const CampaignOptions& options, CampaignStart start) {
-  Json body{{"id", find_member(start.command, "id")}};
-  start.command.erase("id");
-  body["command"] = std::move(start.command);
-  if (options.is_list) {
-    auto devices = read_device_list(start.target);
-    if (!devices) return devices.error();
-    body["devices"] = std::move(*devices);
-  } else {
-    body["match"] = start.target;
-  }
-  if (!options.where.empty()) body["where"] = options.where;
-  const auto tags = parse_tag_arguments(options.tags);
-  if (!tags) return tags.error();
-  if (!tags->empty()) body["tags"] = *tags;
-  if (options.rate != 0) body["rate"] = options.rate;
-  if (options.abort_percent != 0) body["abort"]["failed_percent"] = options.abort_percent;
-  if (options.abort_min_results != 0) body["abort"]["min_results"] = options.abort_min_results;
-  if (!options.start.empty()) {
-    const auto time = parse_start(options.start);
-    if (!time) return time.error();
-    body["start_at"] = *time;
-  }
-  const auto campaign = review_and_post(broker, options, std::move(body));
+Result<void> check_campaign(ControlClient& broker, const CampaignOptions& options,
+                            CampaignStart start) {
+  auto body = campaign_body(options, std::move(start));
+  const Result<Json> answer = body ? post_campaign(broker, *body, true) : body;
+  return answer ? Result<void>{} : answer.error();
+}
+
+Outcome start_campaign(ControlClient& broker, const CampaignOptions& options,
+                       const CampaignStart& start) {
+  auto body = campaign_body(options, start);
+  if (!body) return body.error();
+  const auto campaign = review_and_post(broker, options, std::move(*body));
   if (!campaign) return campaign.error();
   const std::string id = member_cell(*campaign, "id"), devices = member_cell(*campaign, "devices");
   const std::string state = member_cell(*campaign, "state");
@@ -264,18 +327,23 @@ Outcome start_campaign(ControlClient& broker, const CampaignOptions& options, Ca
     print_error("campaign " + id + " is already " + state +
                 ", so nothing new is sent; a new campaign needs another --id");
   }
-  if (!options.is_dry_run && (start.waits || output_shape(start.json) == Shape::aligned)) {
+  const bool is_aligned = output_shape(start.json) == Shape::aligned;
+  const bool has_stages = !find_member(*campaign, "rollout").is_null();
+  // A rollout can take days.
+  if (!options.is_dry_run && (start.waits || (is_aligned && !has_stages))) {
     if (!start.json)
       print_error("campaign " + id +
                   " goes on if you interrupt this; `naru campaign cancel` stops it");
     return follow_campaign(broker, *campaign, start.json, start.deadline);
   }
-  if (output_shape(start.json) == Shape::aligned) {
-    print(preview_text(*campaign) + "\n");
+  if (is_aligned) {
+    print(preview_text(*campaign) + "\n" + stage_sizes_text(*campaign));
+    if (!options.is_dry_run) print("`naru campaign show " + id + "` shows its progress\n");
     return ExitCode::done;
   }
   print_answer(*campaign, start.json,
-               options.is_dry_run ? devices + "\n" : id + "\t" + devices + "\n");
+               options.is_dry_run ? devices + "\n" + stage_sizes_text(*campaign)
+                                  : id + "\t" + devices + "\n");
   return ExitCode::done;
 }
 
@@ -295,9 +363,17 @@ void add_campaign_command(CLI::App& app, Invocation& invocation) {
   add("show", "Show a campaign and its totals", "campaign show night-lock --wait", show_campaign)
       .add_flag("--wait", choice->waits,
                 "Show its progress until it ends; exit 0 if every command succeeded, 1 if not");
-  add("results", "List the result of each device", "campaign results night-lock --state failed",
-      list_results)
-      .add_option("--state", choice->state, "List only commands in this state, or pending devices");
+  CLI::App& results = add("results", "List the result of each device",
+                          "campaign results night-lock --state failed", list_results);
+  results.add_option("--state", choice->state,
+                     "List only commands in this state, or pending devices");
+  add_nonempty(
+      results, "--health", "NAME", choice->health,
+      "List only the devices in this column of a stage, such as unhealthy, with the reason");
+  add("pause", "Hold a campaign with stages, and its commands that have not begun",
+      "campaign pause gw-142", change_pause<true>);
+  add("resume", "Continue a paused campaign, and accept its bad devices so far",
+      "campaign resume gw-142", change_pause<false>);
   add("cancel", "Stop a campaign, and cancel its undelivered commands",
       "campaign cancel night-lock", cancel_campaign);
 }
