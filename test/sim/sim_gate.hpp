@@ -14,7 +14,8 @@ class SimGate final : public broker::OpenGate {
   explicit SimGate(const std::string& acl) {
     if (acl.empty()) return;
     const std::string open =
-        "pattern readwrite #\npattern readwrite $state/#\npattern readwrite $aws/#\n";
+        "pattern readwrite #\npattern readwrite $state/#\npattern readwrite $aws/#\n"
+        "pattern readwrite $firmware/#\n";
     acl_ = std::make_shared<const broker::Acl>(broker::Acl::parse(open + acl, "acl").value());
   }
 

@@ -23,7 +23,7 @@ SimNode& SimControl::node() const { return *server_.node(); }
 void SimControl::request(HttpRequest request, OnResponse done) {
   const std::uint64_t number = ++last_number_;
   requests_[number] = std::move(done);
-  asio::co_spawn(context_, broker::make_api(*this)(std::move(request)),
+  asio::co_spawn(context_, handler()(std::move(request)),
                  [this, number](const std::exception_ptr& thrown, HttpResponse response) {
                    if (thrown) std::rethrow_exception(thrown);
                    requests_.extract(number).mapped()(std::move(response));
@@ -36,6 +36,23 @@ void SimControl::spawn(awaitable<void> work) {
     if (thrown) std::rethrow_exception(thrown);
     --spawned_;
   });
+}
+
+broker::Handler SimControl::handler() {
+  return broker::make_api(*this, {.campaigns = &campaigns_});
+}
+
+void SimControl::run_campaigns() {
+  if (now() < campaign_round_at_) return;
+  campaign_round_at_ = Instant::never();
+  spawn(do_campaign_round());
+}
+
+awaitable<void> SimControl::do_campaign_round() {
+  campaigns_.publish_through(handler());
+  auto running = campaigns_.do_round();
+  const Duration pause = co_await std::move(running);
+  campaign_round_at_ = now() + std::min<Duration>(pause, Seconds{1});
 }
 
 void SimControl::fail_requests() {

@@ -11,6 +11,7 @@
 #include <map>
 
 #include "broker/api/call/control.hpp"
+#include "broker/api/commands/campaign_runner.hpp"
 #include "broker/net/http/request_clock.hpp"
 #include "storage/base/rng.hpp"
 
@@ -33,6 +34,8 @@ class SimControl final : public broker::Control,
   void request(broker::HttpRequest request, OnResponse done);
   // Runs work of the node itself, such as a survey of the lanes.
   void spawn(Awaitable<void> work);
+  // Starts a round of the campaigns, if the last one has ended and its pause is over.
+  void run_campaigns();
   // As Control::commit(), for a caller that is not a coroutine.
   void post_commit(std::uint16_t shard, std::function<bool(broker::ShardCore&, std::uint64_t)> f,
                    std::function<void(bool is_committed)> done);
@@ -74,12 +77,16 @@ class SimControl final : public broker::Control,
   Awaitable<void> sleep(Duration time) override;
 
   SimNode& node() const;
+  broker::Handler handler();
+  Awaitable<void> do_campaign_round();
   Awaitable<bool> wait_for(std::function<void(Finish)> begin);
   Duration latency() { return Duration{static_cast<std::int64_t>(rng_.below(3'000))}; }
 
   Server& server_;
   Rng rng_;
   boost::asio::io_context context_{1};  // It outlives the coroutines in the following members.
+  broker::CampaignRunner campaigns_{context_, *this};
+  Instant campaign_round_at_;
   std::multimap<Instant, Finish> sleepers_;
   std::map<std::uint64_t, Finish> commits_;  // By the number of their request to a shard.
   std::map<std::uint64_t, OnResponse> requests_;
