@@ -251,6 +251,10 @@ SEEDS = {
                       "check_rewound_marks"),
     "source_position": (lambda: [b"naru1 10 8 1008 7 2000"], "check_source_position"),
     "aws_iot": (aws_iot, "shadow_updated_json"),
+    "firmware": (lambda: [b'{"name":"a","version":"1","size":1,"sha256":"' + b"0" * 64 + b'"}',
+                          b'{"id":"c","step":"install","token":"t"}', b"bytes=1-2", b"0.5%",
+                          b"${aws:iot:s3-presigned-url:https://s/b/a/1}",
+                          b"<R><UploadId>u</UploadId></R>"], "firmware_payload"),
     "ban": (lambda: [key + b'\n{"reason":"r","created_at":1,"expires_at":0,"only_user":""}'
                      for key in (b"client/car", b"address/::ffff:10.0.0.0/104")], "describe_ban"),
     "chirpstack": (chirpstack, "downlink_id"),
