@@ -7,6 +7,8 @@ import sys
 from pathlib import Path
 
 from .commands import Commands
+from .firmware import Updater
+from .firmware_requests import Requests
 from .link import stay_connected
 from .readings import send_readings, serve_readings
 from .settings import Settings, read_settings
@@ -18,7 +20,10 @@ def run(settings: Settings) -> None:
     store = Store(Path(settings.store), settings.readings_bytes)
     commands = Commands(settings, store)
     serve_readings(settings, store)
-    stay_connected(settings, store, commands)
+    requests = Requests()
+    if settings.firmware_install:
+        Updater(settings, store, requests).start()
+    stay_connected(settings, store, commands, requests)
 
 
 def main() -> int:

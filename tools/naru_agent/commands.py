@@ -1,7 +1,6 @@
 """Decides whether a command runs, runs it at most once, and queues its reply."""
 
 import dataclasses
-import errno
 import json
 import logging
 import os
@@ -11,12 +10,14 @@ from pathlib import Path
 
 from . import clock
 from .confirmation import NotPendingError
+from .firmware_file import read_firmware
 from .programs import run_program
 from .settings import Settings
 from .signatures import is_signed_by, read_key
 from .store import RunName, Store
 
 PROGRAM_NAME = re.compile(r"\w[\w.-]{0,127}", re.ASCII)
+FIRMWARE_COMMAND = "naru-firmware"
 IN_PROGRESS = ("delivered", "accepted", "running")
 log = logging.getLogger(__name__)
 
@@ -72,7 +73,10 @@ class Commands:
                 self._store.queue_reply(command_id, reply)
                 return
             self._check_expiry(command, confirm())
-            self._run(command, self._find_program(command.name))
+            if command.name == FIRMWARE_COMMAND and self._settings.firmware_install:
+                self._accept_update(command)
+            else:
+                self._run(command, self._find_program(command.name))
         except RejectedError as reason:
             log.warning("command %r is rejected: %s", command_id, reason)
             self._store.queue_reply(command_id, make_reply("rejected", {"error": str(reason)}))
@@ -119,18 +123,21 @@ class Commands:
             raise RejectedError(f"the command {name!r} is not executable")
         return path
 
+    def _accept_update(self, command: Command) -> None:
+        """The Updater takes it from the store, so the next command need not wait for it."""
+        if read_firmware(command.payload) is None:
+            raise RejectedError("its payload needs a valid name, version, size and sha256")
+        for program in self._settings.firmware_install, self._settings.firmware_version:
+            if not os.access(program, os.X_OK):
+                raise RejectedError(f"{program} is missing or not executable")
+        self._store.begin_update(command.run, command.payload, make_reply("accepted"))
+
     def _run(self, command: Command, program: Path) -> None:
         # This is on disk before the program starts. After a power cut, no one can know whether
         # the program has acted, so it is reported as interrupted and never started again.
         self._store.begin_run(command.run, make_reply("running"))
         payload = command.payload.encode(errors="replace") + b"\n"
-        try:
-            result = run_program(program, payload, self._settings.command_seconds)
-        except OSError as error:
-            reason = f"{program} did not start: {error.strerror}"
-            if error.errno in (errno.ENOENT, errno.ENOEXEC):
-                reason += "; a script needs a first line such as #!/bin/sh, and Unix line ends"
-            result = {"error": reason}
+        result = run_program(program, payload, self._settings.command_seconds)
         state = "succeeded" if result.get("exit") == 0 and "error" not in result else "failed"
         log.info("command %r (%s) has %s", command.run[1], command.name, state)
         self._store.end_run(make_reply(state, result))

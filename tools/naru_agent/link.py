@@ -24,6 +24,7 @@ from .broker_clock import BrokerClock
 from .client import Client, make_properties
 from .commands import Commands, make_reply
 from .confirmation import Confirmer, is_answer
+from .firmware_requests import Requests, RequestSender
 from .readings import Backlog, dated_payload
 from .settings import Settings, split_address
 from .store import DROP_NOTICE, Message, Store
@@ -141,12 +142,15 @@ class Connection:
     # All connections share it, because a command can outlast the one that brought it.
     _runner = concurrent.futures.ThreadPoolExecutor(1)
 
-    def __init__(self, settings: Settings, store: Store, commands: Commands) -> None:
+    def __init__(
+        self, settings: Settings, store: Store, commands: Commands, requests: Requests
+    ) -> None:
         self._settings, self._commands = settings, commands
         self._client = client = Client(settings.device)
         readings = ReadingSender(settings, store, client)
         self._confirmer = Confirmer(client, settings.device, readings.backlog)
         self._replies, self._readings = ReplySender(settings, store, client), readings
+        self._firmware = RequestSender(requests, client, settings.device, store, readings.backlog)
         self._unacknowledged: collections.deque[tuple[int, concurrent.futures.Future[None]]]
         self._unacknowledged = collections.deque()
         client.on_connect, client.on_subscribe = self._on_connect, self._on_subscribe
@@ -182,9 +186,11 @@ class Connection:
             self._client.acknowledge(packet_id)
         are_settled = self._replies.settle(), self._readings.settle()
         self._confirmer.settle()
+        self._firmware.settle()
         if not self._confirmer.is_waiting:
             self._replies.send_next()
             self._readings.send_next()
+            self._firmware.send_request()
             return
         # Live readings go on, or each confirmation on a slow link would leave a new backlog.
         self._readings.send_next(self._readings.backlog.is_live)
@@ -205,7 +211,9 @@ class Connection:
     def _on_message(self, _client: Any, _user: Any, message: MQTTMessage) -> None:
         parent, _, command_id = message.topic.rpartition("/")
         if message.qos != 1:
-            if is_answer(message):
+            if message.topic == self._firmware.response_topic:
+                self._firmware.take_response(message.payload)
+            elif is_answer(message):
                 self._confirmer.answers.put(message)
             return
         if parent != self._settings.topic("commands"):  # Of an earlier program's subscription.
@@ -216,10 +224,12 @@ class Connection:
         self._unacknowledged.append((message.mid, handling))
 
 
-def stay_connected(settings: Settings, store: Store, commands: Commands) -> None:
+def stay_connected(
+    settings: Settings, store: Store, commands: Commands, requests: Requests
+) -> None:
     pause = 1
     for address in itertools.cycle(settings.brokers):
-        connection, began_at = Connection(settings, store, commands), time.monotonic()
+        connection, began_at = Connection(settings, store, commands, requests), time.monotonic()
         try:
             connection.run(address)
         except OSError as error:

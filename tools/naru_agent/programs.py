@@ -1,6 +1,7 @@
 """Runs a command's program, within limits of time and output."""
 
 import contextlib
+import errno
 import os
 import select
 import signal
@@ -13,13 +14,27 @@ OUTPUT_BYTES = 2048
 GRACE_SECONDS = 2
 
 
-def run_program(path: Path, payload: bytes, seconds: int) -> dict[str, object]:
+def run_program(path: Path, payload: bytes, seconds: int, *arguments: str) -> dict[str, object]:
     """Returns the command's result. Its `exit` is negative if a signal ended the program."""
+    try:
+        return run_to_end([str(path), *arguments], payload, seconds)
+    except OSError as error:
+        return {"error": explain_start_failure(path, error)}
+
+
+def explain_start_failure(path: Path, error: OSError) -> str:
+    reason = f"{path} did not start: {error.strerror}"
+    if error.errno in (errno.ENOENT, errno.ENOEXEC):
+        reason += "; a script needs a first line such as #!/bin/sh, and Unix line ends"
+    return reason
+
+
+def run_to_end(words: list[str], payload: bytes, seconds: int) -> dict[str, object]:
     with open(os.memfd_create("payload"), "w+b") as stdin:  # Unlike a pipe, it never fills up.
         stdin.write(payload)
         stdin.seek(0)
         process = subprocess.Popen(
-            [path],
+            words,
             stdin=stdin,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,

@@ -22,6 +22,10 @@ class Settings:
     command_keys: tuple[str, ...] = ()
     commands: str = "/etc/naru-agent/commands"
     command_seconds: int = 60
+    firmware_install: str = ""
+    firmware_version: str = ""
+    firmware_seconds: int = 1800
+    firmware_directory: str = ""
     readings_bytes: int = 50_000_000
     store: str = "/var/lib/naru-agent/agent.db"
     socket: str = "/run/naru-agent/readings"
@@ -63,6 +67,8 @@ def read_settings(path: Path) -> Settings:
             raise ValueError("brokers needs at least one address")
         if (settings.cert_file or settings.key_file) and not settings.ca_file:
             raise ValueError("cert_file and key_file need ca_file, which turns TLS on")
+        if bool(settings.firmware_install) != bool(settings.firmware_version):
+            raise ValueError("firmware updates need both firmware_install and firmware_version")
         for key in "ca_file", "cert_file", "key_file":
             if (file := values.get(key)) and not os.access(file, os.R_OK):
                 raise ValueError(f"{key} {file} is missing, or the agent's user cannot read it")

@@ -1,4 +1,4 @@
-"""What must survive a power cut: the commands that have begun, and the unacknowledged messages.
+"""What must survive a power cut: begun commands and updates, and the unacknowledged messages.
 
 Each method is one transaction, which is synced when it returns. Any thread.
 
@@ -8,6 +8,7 @@ no other program can take it. Readings leave half of it to commands and drop not
 
 import contextlib
 import dataclasses
+import enum
 import shutil
 import sqlite3
 import threading
@@ -19,6 +20,7 @@ RUNS_KEPT = 10_000
 TIME_FIELD = "measured_at"
 MESSAGE_OVERHEAD = 128  # About what a row needs beside its payload.
 RESERVE_BYTES = 1 << 20  # More than the log needs between two checkpoints.
+REFILL_BYTES = 4 * RESERVE_BYTES  # With less free disk space, the reserve is not refilled.
 DROP_NOTICE = ""  # The payload that stands for refused readings.
 SCHEMA = """
 PRAGMA locking_mode = EXCLUSIVE;
@@ -31,6 +33,9 @@ CREATE TABLE IF NOT EXISTS outbox (
     number INTEGER PRIMARY KEY, command_id TEXT, payload TEXT,
     boot_id TEXT, uptime_ms INTEGER, time_ms INTEGER);
 CREATE INDEX IF NOT EXISTS outbox_by_kind ON outbox (command_id IS NULL, number);
+CREATE TABLE IF NOT EXISTS updates (
+    number INTEGER PRIMARY KEY, expires_at INTEGER, id TEXT, payload TEXT,
+    step TEXT, boot_id TEXT, uptime_ms INTEGER, reply TEXT);
 """
 
 # The expiry is part of a command's name, because the broker accepts an old id again.
@@ -47,6 +52,29 @@ class Message:
     time_ms: int | None
 
 
+class Step(enum.StrEnum):
+    """The steps of a firmware update, in their order. The values are stored."""
+
+    DOWNLOADING = "downloading"  # Includes the wait for the permission to install.
+    REPEATING = "repeating"  # The same, after a first download that was damaged.
+    INSTALLING = "installing"  # The installation program may have started.
+    REBOOTING = "rebooting"  # The installation program has announced a reboot.
+    ENDED = "ended"  # The final reply is decided.
+    REPLIED = "replied"  # The final reply is queued.
+
+
+@dataclasses.dataclass(frozen=True)
+class Update:
+    number: int
+    expires_at: int
+    command_id: str
+    payload: str  # Of the command.
+    step: str  # A value of Step.
+    boot_id: str  # These two say when the step began.
+    uptime_ms: int
+    reply: str | None  # The final one, from Step.ENDED on.
+
+
 class Store:
     def __init__(self, path: Path, readings_bytes: int) -> None:
         self._lock = threading.Lock()
@@ -56,13 +84,14 @@ class Store:
         self._path = path
         self._fill_reserve()
         self.lacks_notice = False  # Set from a refusal until its drop notice is stored.
+        self.update_added = threading.Event()  # Set by begin_update(), cleared by the Updater.
         self._free_bytes = readings_bytes
         for (payload,) in self._db.execute("SELECT payload FROM outbox WHERE command_id IS NULL"):
             self._free_bytes -= size_of(payload)
 
     def _fill_reserve(self) -> bool:
         """Returns False if the disk is too full. SQLite keeps the pages of a dropped table."""
-        if shutil.disk_usage(self._path).free < 4 * RESERVE_BYTES:
+        if shutil.disk_usage(self._path).free < REFILL_BYTES:
             return False
         self._db.executescript(
             f"CREATE TABLE IF NOT EXISTS reserve AS SELECT zeroblob({RESERVE_BYTES});"
@@ -92,6 +121,12 @@ class Store:
                 self._queue(None, payload)
             self._free_bytes -= size_of(payload)
 
+    def queue_own_reading(self, payload: str) -> None:
+        """For the agent's few small readings, which can use the reserve as replies do."""
+        with self._lock, self._db:
+            self._queue(None, payload)
+            self._free_bytes -= size_of(payload)
+
     def note_refusal(self) -> None:
         """No guard may rely on the values that a refused reading would have replaced."""
         with self._lock, contextlib.suppress(sqlite3.Error):
@@ -113,6 +148,11 @@ class Store:
         query = "SELECT * FROM outbox WHERE (command_id IS NULL) = ? ORDER BY number LIMIT ?"
         with self._lock:
             return [Message(*row) for row in self._db.execute(query, (are_readings, count))]
+
+    def has_queued(self, are_readings: bool, until_ms: int) -> bool:
+        """Returns True if a message is unacknowledged that was queued up to that uptime."""
+        oldest = self.oldest(are_readings, 1)
+        return any(one.boot_id != clock.BOOT_ID or one.uptime_ms <= until_ms for one in oldest)
 
     def earlier_boots(self) -> list[tuple[str, int, int | None]]:
         """Returns the id, last uptime and Unix time of each boot with messages, newest first.
@@ -149,14 +189,17 @@ class Store:
 
     def begin_run(self, run: RunName, reply: str) -> None:
         with self._lock, self._db:
-            self._keep_reserve()
-            self._db.execute("INSERT INTO runs VALUES (?, ?, NULL)", run)
-            self._db.execute(
-                "DELETE FROM runs WHERE rowid IN"
-                " (SELECT rowid FROM runs ORDER BY expires_at DESC LIMIT -1 OFFSET ?)",
-                (RUNS_KEPT,),
-            )
+            self._add_run(run, None)
             self._queue(run[1], reply)
+
+    def _add_run(self, run: RunName, reply: str | None) -> None:
+        self._keep_reserve()
+        self._db.execute("INSERT INTO runs VALUES (?, ?, ?)", (*run, reply))
+        self._db.execute(
+            "DELETE FROM runs WHERE rowid IN"
+            " (SELECT rowid FROM runs ORDER BY expires_at DESC LIMIT -1 OFFSET ?)",
+            (RUNS_KEPT,),
+        )
 
     def end_run(self, reply: str) -> None:
         """Gives the reply to the run that has none, if there is one."""
@@ -164,6 +207,48 @@ class Store:
         with self._lock, self._db:
             for (command_id,) in self._db.execute(query, (reply,)).fetchall():
                 self._queue(command_id, reply)
+
+    def begin_update(self, run: RunName, payload: str, reply: str) -> None:
+        """A repeat of the command gets `reply`, until reply_to_update() replaces it."""
+        row = *run, payload, Step.DOWNLOADING.value, clock.BOOT_ID, clock.uptime_ms()
+        with self._lock, self._db:
+            self._add_run(run, reply)
+            self._db.execute("INSERT INTO updates VALUES (NULL, ?, ?, ?, ?, ?, ?, NULL)", row)
+            self._queue(run[1], reply)
+        self.update_added.set()
+
+    def updates(self) -> list[Update]:
+        """Returns the pending ones in the order of their arrival."""
+        with self._lock:
+            rows = self._db.execute("SELECT * FROM updates ORDER BY number")
+            return [Update(*row) for row in rows]
+
+    def advance_update(self, update: Update, step: Step, reply: str | None = None) -> None:
+        with self._lock, self._db:
+            self._set_step(update, step, reply)
+
+    def _set_step(self, update: Update, step: Step, reply: str | None) -> None:
+        self._db.execute(
+            "UPDATE updates SET step = ?, boot_id = ?, uptime_ms = ?, reply = ? WHERE number = ?",
+            (step.value, clock.BOOT_ID, clock.uptime_ms(), reply, update.number),
+        )
+
+    def reply_to_update(self, update: Update) -> None:
+        """Queues the final reply of an update that has ended."""
+        assert update.reply
+        query = "UPDATE runs SET reply = ? WHERE expires_at = ? AND id = ?"
+        with self._lock, self._db:
+            self._db.execute(query, (update.reply, update.expires_at, update.command_id))
+            self._queue(update.command_id, update.reply)
+            self._set_step(update, Step.REPLIED, update.reply)
+
+    def remove_update(self, update: Update) -> None:
+        """One without a final reply has installed nothing, so its command may come again."""
+        with self._lock, self._db:
+            self._db.execute("DELETE FROM updates WHERE number = ?", (update.number,))
+            if update.reply is None:
+                query = "DELETE FROM runs WHERE expires_at = ? AND id = ?"
+                self._db.execute(query, (update.expires_at, update.command_id))
 
 
 def size_of(payload: str) -> int:
