@@ -21,6 +21,9 @@ install -m 644 -t "$tree/etc/naru-agent" "$here/agent.toml"
 install -D -m 644 -t "$tree/usr/lib/systemd/system" "$here/naru-agent.service"
 install -D -m 644 -t "$tree/usr/share/doc/naru-agent" "$root/deploy/guide/agent.md" \
   "$root/deploy/deb/copyright"
+example=$tree/usr/share/doc/naru-agent/examples/swupdate
+install -D -m 755 -t "$example" "$here"/swupdate/{install,install-as-root,version}
+install -m 644 -t "$example" "$here"/swupdate/naru-swupdate.*
 install -D -m 755 -t "$tree/DEBIAN" "$here/postinst" "$here/prerm"
 echo /etc/naru-agent/agent.toml > "$tree/DEBIAN/conffiles"
 cat > "$tree/DEBIAN/control" << END
@@ -33,7 +36,7 @@ Section: net
 Priority: optional
 Description: device agent for the Naru MQTT broker
  Runs a device's commands at most once, and keeps its readings on disk until
- the broker has acknowledged them.
+ the broker has acknowledged them. It can also download and install firmware.
 END
 dpkg-deb --root-owner-group -Zxz --build "$tree" "$out" > /dev/null
 echo "$out/naru-agent_${version}_all.deb"
