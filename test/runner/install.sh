@@ -25,6 +25,10 @@ install_test_packages() {
       as_root systemctl mask "$service.service"
     fi
   done
+  # The tests run SWUpdate without its services, one of which reboots the machine after an update.
+  if [[ " ${missing[*]} " == *" swupdate "* ]] && [ -d /run/systemd/system ]; then
+    as_root systemctl mask swupdate.service swupdate.socket swupdate-progress.service
+  fi
   install_debian_packages <(printf '%s\n' "${missing[@]}") > "$LOGS/install.log" 2>&1
 }
 
