@@ -25,8 +25,8 @@ import { Zones } from "./pages/Zones";
 import { href, replaceAddress, route } from "./router";
 import { useStore } from "./store";
 import { toggleTheme } from "./theme";
-import { sentence } from "./ui/format";
 import { Icon, type IconName } from "./ui/icons";
+import { Message } from "./ui/Message";
 import { Empty, Failure, Note, PageHead } from "./ui/parts";
 
 const SECTIONS: [IconName, string][] = [
@@ -83,7 +83,7 @@ function Shortfall() {
   if (!first) return null;
   return (
     <div class="note warn outage" role="status">
-      <strong>This page is incomplete or out of date.</strong> {sentence(first.reason)}
+      <strong>This page is incomplete or out of date.</strong> <Message text={first.reason} />
     </div>
   );
 }
@@ -97,7 +97,9 @@ function Doubts() {
         <div>
           <strong>Saved, but it may not do what you mean.</strong>
           {texts.map((text) => (
-            <p key={text}>{text}</p>
+            <p key={text}>
+              <Message text={text} />
+            </p>
           ))}
         </div>
         <button type="button" onClick={() => doubts.set([])}>

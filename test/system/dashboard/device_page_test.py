@@ -157,6 +157,18 @@ def test_a_ban_is_shown_to_those_who_cannot_remove_it(site, open_tab, join):
     expect(page.locator(".page-head").get_by_role("listitem")).to_have_text(["Disconnect", "Erase"])
 
 
+def test_a_message_of_the_broker_has_local_times(site, open_tab, join):
+    assert site.api("PUT", "/v1/bans/client/car1", {"expires_s": 3600})[0] == 201
+    join(site, V5, "car1", expect_code=BANNED)
+    tab = open_tab(site, timezone_id="Asia/Seoul").log_in("viewer")
+    refusal = tab.go("fleet/car1").get_by_role("status").filter(has_text="was refused")
+    expect(refusal).to_contain_text(re.compile(r"banned until [\d-]+ [\d:]+ GMT\+9"))
+    report(site, "van", speed=0)
+    name = "2026-01-02T03:04:05Z `a`"  # A name that the message quotes stays as it is.
+    page = tab.go("fleet?where=" + urllib.parse.quote(f'"{name}" = 1'))
+    expect(page.get_by_role("status").filter(has_text="field")).to_contain_text(name)
+
+
 def test_a_trace_shows_the_packets_of_an_unknown_client(site, open_tab, join):
     tab = open_tab(site, viewport={"width": 390, "height": 844}).log_in()
     page = tab.go("fleet/" + urllib.parse.quote(MARKUP, safe=""))

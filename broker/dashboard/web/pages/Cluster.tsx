@@ -3,8 +3,9 @@ import { call, get, path } from "../api/client";
 import { useGet, usePoll } from "../api/hooks";
 import { may } from "../api/session";
 import type { Drain, Lane, Member, Members, Status } from "../api/types";
-import { count, roughDuration, sentence } from "../ui/format";
+import { count, roughDuration } from "../ui/format";
 import { ConfirmButton } from "../ui/forms";
+import { Message } from "../ui/Message";
 import { Badge, Card, Facts, Note, PageHead, Progress, useIsUncertain, When } from "../ui/parts";
 import { NodeUsage, UsageLegend } from "./NodeUsage";
 
@@ -47,7 +48,11 @@ function DrainControl({ view, node }: { view: View; node: number }) {
           {drain.safe
             ? "Drained. It is safe to stop this node."
             : `Draining: ${count(drain.lanes, "lane")} and ${count(drain.connections, "client")} left.`}
-          {drain.failure && <p>{sentence(drain.failure)}</p>}
+          {drain.failure && (
+            <p>
+              <Message text={drain.failure} />
+            </p>
+          )}
         </Note>
       )}
       {may("startDrain") && (
@@ -202,7 +207,7 @@ export function Cluster(): VNode {
           <>
             {(view.alone ?? view).problems.map((problem) => (
               <Note key={problem} tone="bad">
-                {sentence(problem)}
+                <Message text={problem} />
               </Note>
             ))}
             {view.alone ? (

@@ -4,9 +4,10 @@ import { useGet, usePoll, type Read } from "../api/hooks";
 import type { History, Sample, Status } from "../api/types";
 import { href, useParameter } from "../router";
 import { Chart } from "../ui/Chart";
-import { count, roughDuration, number, sentence } from "../ui/format";
+import { count, roughDuration, number } from "../ui/format";
 import { Choice } from "../ui/forms";
 import { Icon } from "../ui/icons";
+import { Message } from "../ui/Message";
 import { Card, Empty, Facts, PageHead, useIsUncertain, When } from "../ui/parts";
 import { OpenAlerts } from "./alerts/OpenAlerts";
 import { ExpiryNote } from "./Certificates";
@@ -40,7 +41,9 @@ function Health({ status }: { status: Status }) {
         {tone === "good" && <p>The broker reports no problems.</p>}
         <ul>
           {[...problems, ...warnings.map((text) => `Warning: ${text}`)].map((text) => (
-            <li key={text}>{sentence(text)}</li>
+            <li key={text}>
+              <Message text={text} />
+            </li>
           ))}
         </ul>
       </div>

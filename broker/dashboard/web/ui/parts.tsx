@@ -5,7 +5,8 @@ import { isOutage } from "../api/client";
 import type { Loaded } from "../api/hooks";
 import type { Device, Tags } from "../api/types";
 import { href } from "../router";
-import { ago, count, moment, number, sentence, words } from "./format";
+import { ago, count, moment, number, words } from "./format";
+import { Message } from "./Message";
 import { useDeviceName } from "./names";
 
 export type Tone = "good" | "bad" | "warn" | "busy" | "plain";
@@ -123,7 +124,11 @@ export function Note({ tone, children }: Children & { tone: Tone }): VNode {
 }
 
 export function Failure({ error }: { error?: Error }): VNode | null {
-  return error ? <Note tone="bad">{sentence(error.message)}</Note> : null;
+  return error ? (
+    <Note tone="bad">
+      <Message text={error.message} />
+    </Note>
+  ) : null;
 }
 
 export function Warnings({ texts = [] }: { texts?: string[] }): VNode {
@@ -131,7 +136,7 @@ export function Warnings({ texts = [] }: { texts?: string[] }): VNode {
     <>
       {texts.map((text) => (
         <Note key={text} tone="warn">
-          {sentence(text.replace(/^where: /, ""))}
+          <Message text={text.replace(/^where: /, "")} />
         </Note>
       ))}
     </>

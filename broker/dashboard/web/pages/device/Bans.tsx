@@ -8,6 +8,7 @@ import type { ClusterAnswer, Device } from "../../api/types";
 import { count, moment } from "../../ui/format";
 import { ConfirmButton, ConfirmDialog, Field } from "../../ui/forms";
 import { Lifetime } from "../../ui/Lifetime";
+import { Message } from "../../ui/Message";
 import { Note } from "../../ui/parts";
 
 const DEFAULT_LIFETIME_S = 3600;
@@ -66,7 +67,11 @@ export function BanNotes({ data, onDone }: { data?: Bans; onDone: OnDone }): VNo
   };
   return (
     <>
-      {data?.explain && <Note tone="warn">{data.explain}</Note>}
+      {data?.explain && (
+        <Note tone="warn">
+          <Message text={data.explain} />
+        </Note>
+      )}
       {data?.bans.map((ban) => (
         <Note key={ban.kind} tone="warn">
           <div class="row between">

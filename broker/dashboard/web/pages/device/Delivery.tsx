@@ -4,8 +4,9 @@ import { getOrNull, path } from "../../api/client";
 import { useFields, usePoll } from "../../api/hooks";
 import type { Client } from "../../api/types";
 import { useParameter } from "../../router";
-import { bytes, number, sentence } from "../../ui/format";
+import { bytes, number } from "../../ui/format";
 import { Field, Form } from "../../ui/forms";
+import { Message } from "../../ui/Message";
 import { Card, Empty, Facts, Note, When } from "../../ui/parts";
 
 function Explanation({ id, topic }: { id: string; topic: string }) {
@@ -20,7 +21,9 @@ function Explanation({ id, topic }: { id: string; topic: string }) {
           <Note tone={receives ? "good" : "warn"}>
             <strong>The device {receives ? "receives" : "does not receive"} this topic.</strong>
             {reasons.map((reason) => (
-              <p key={reason}>{sentence(reason)}</p>
+              <p key={reason}>
+                <Message text={reason} />
+              </p>
             ))}
           </Note>
         );

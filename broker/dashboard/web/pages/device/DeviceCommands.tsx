@@ -7,8 +7,9 @@ import { useAction, useHasMoved, usePoll } from "../../api/hooks";
 import { may, session } from "../../api/session";
 import type { Command } from "../../api/types";
 import { useRemembered } from "../../drafts";
-import { duration, exactDuration, number, sentence, valueText } from "../../ui/format";
+import { duration, exactDuration, number, valueText } from "../../ui/format";
 import { ConfirmDialog, Form } from "../../ui/forms";
+import { Message } from "../../ui/Message";
 import { Badge, Card, Empty, Failure, Note, Time, toneOf, Warnings, When } from "../../ui/parts";
 import { CommandFields, GuardText, useCommandDraft } from "../CommandFields";
 
@@ -47,7 +48,7 @@ function QueuedReason({ command }: { command: Command }) {
   const url = path(["devices", command.device, "commands", command.id]);
   const reason = usePoll(url, () => get<Command>(url).catch(() => null), 10_000).data
     ?.queued_reason;
-  return <p class="detail">Stored. {reason && sentence(reason)}</p>;
+  return <p class="detail">Stored. {reason && <Message text={reason} />}</p>;
 }
 
 function Timeline(props: { command: Command; hasMoved: boolean; cancel: () => void }) {

@@ -2,7 +2,8 @@
 import type { VNode } from "preact";
 import { get, isOutage } from "../../api/client";
 import { asError } from "../../api/hooks";
-import { distance, moment, sentence } from "../../ui/format";
+import { distance, moment } from "../../ui/format";
+import { Message } from "../../ui/Message";
 import { Card, Facts, Warnings, When } from "../../ui/parts";
 import { isOver, timesOf, useRanged, type Range } from "./range";
 
@@ -51,7 +52,9 @@ export function Distance({ id, range }: { id: string; range: Range }): VNode {
         <When of={loaded}>
           {(answer) =>
             "refusal" in answer ? (
-              <p class="muted">{sentence(answer.refusal)}</p>
+              <p class="muted">
+                <Message text={answer.refusal} />
+              </p>
             ) : (
               <Facts
                 rows={[

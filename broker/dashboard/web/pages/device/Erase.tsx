@@ -3,8 +3,9 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { call, path } from "../../api/client";
 import { useFields } from "../../api/hooks";
-import { number, sentence, words } from "../../ui/format";
+import { number, words } from "../../ui/format";
 import { Check, Choice, ConfirmDialog, Field } from "../../ui/forms";
+import { Message } from "../../ui/Message";
 import { Note } from "../../ui/parts";
 import { parseTimes } from "./range";
 
@@ -35,7 +36,7 @@ export function ErasureResult({ known, erased = {}, left = [] }: Erasure): VNode
         {left.map(({ kind, count, names, reason }) => (
           <p key={kind}>
             <strong>Not erased: {words(kind)}</strong>
-            {count !== null && ` ${number(count)} (${names.join(", ")})`}. {sentence(reason)}
+            {count !== null && ` ${number(count)} (${names.join(", ")})`}. <Message text={reason} />
           </p>
         ))}
       </div>

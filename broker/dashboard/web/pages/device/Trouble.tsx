@@ -4,7 +4,8 @@ import { call, path } from "../../api/client";
 import { useHasFormat4 } from "../../api/format";
 import { usePoll } from "../../api/hooks";
 import type { Device } from "../../api/types";
-import { moment, number, sentence } from "../../ui/format";
+import { moment, number } from "../../ui/format";
+import { Message } from "../../ui/Message";
 import { DeviceLink, Note } from "../../ui/parts";
 
 interface Refusal {
@@ -29,7 +30,9 @@ export function LastRefusal({ id, device }: { id: string; device?: Device }): VN
   return (
     <Note tone={hasConnectedSince ? "plain" : "warn"}>
       <strong>A connection with this id was refused</strong> at {moment(at)}. The reason then:{" "}
-      <bdi>{sentence(cause)}</bdi>
+      <bdi>
+        <Message text={cause} />
+      </bdi>
       <p>
         From {address}
         {user && (

@@ -5,8 +5,8 @@ import { useAction, useGet, usePoll } from "../../api/hooks";
 import { may } from "../../api/session";
 import type { Connector, JsonObject, SinkOptions } from "../../api/types";
 import { href, navigate } from "../../router";
-import { sentence } from "../../ui/format";
 import { ConfirmButton } from "../../ui/forms";
+import { Message } from "../../ui/Message";
 import { Badge, Empty, Failure, Note, PageHead, When } from "../../ui/parts";
 import { SinkEditor } from "./SinkEditor";
 
@@ -48,7 +48,11 @@ function SinkForAdmin({ name }: { name?: string }) {
           </ConfirmButton>
         )}
       </PageHead>
-      {sink?.last_error && <Note tone="bad">{sentence(sink.last_error)}</Note>}
+      {sink?.last_error && (
+        <Note tone="bad">
+          <Message text={sink.last_error} />
+        </Note>
+      )}
       <Failure error={testing.error} />
       {result && (
         <Note tone={result.ok ? "plain" : "bad"}>
