@@ -11,7 +11,7 @@ from playwright.sync_api import expect
 from command_devices import report
 from dashboard_browser import MARKUP, SECTIONS
 from http_api import with_api
-from narud_server import ROOT
+from narud_server import ROOT, wait_until
 from raw_mqtt import V5
 
 AXE = ROOT / "build/dashboard/node_modules/axe-core/axe.min.js"
@@ -167,6 +167,20 @@ def test_a_message_of_the_broker_has_local_times(site, open_tab, join):
     name = "2026-01-02T03:04:05Z `a`"  # A name that the message quotes stays as it is.
     page = tab.go("fleet?where=" + urllib.parse.quote(f'"{name}" = 1'))
     expect(page.get_by_role("status").filter(has_text="field")).to_contain_text(name)
+
+
+def test_a_car_that_keeps_reconnecting_is_linked_and_says_so(site, open_tab, join):
+    for _ in range(20):
+        join(site, V5, MARKUP).disconnect()
+        wait_until(lambda: site.session(urllib.parse.quote(MARKUP, safe="")) is None)
+    tab = open_tab(site).log_in("viewer")
+    expect(tab.card("Health").locator("code")).to_have_text("connection_messages true")
+    tab.screenshot("flapping-overview")
+    tab.card("Health").get_by_role("link", name=MARKUP).press("Enter")
+    note = tab.page.get_by_role("status").filter(has_text="keeps reconnecting")
+    expect(note).to_contain_text("has connected 20 times")
+    expect(note).to_be_in_viewport()
+    tab.screenshot("flapping-device")
 
 
 def test_a_trace_shows_the_packets_of_an_unknown_client(site, open_tab, join):

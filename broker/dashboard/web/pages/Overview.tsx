@@ -23,6 +23,21 @@ async function loadHistory(read: Read, previous?: History): Promise<History> {
   return { ...news, samples: all.filter(({ at }) => at > end - HOUR_MS) };
 }
 
+/** A warning about a client that keeps reconnecting links to that device. */
+function Warning({ text }: { text: string }) {
+  const [, id, rest] = /^client '(.+)' ((?:has connected|was taken over) \d.*)$/s.exec(text) ?? [];
+  if (!id) return <Message text={`Warning: ${text}`} />;
+  return (
+    <p>
+      Warning: client{" "}
+      <a href={href("fleet", id)}>
+        <bdi>{id}</bdi>
+      </a>
+      <Message text={` ${rest}`} />
+    </p>
+  );
+}
+
 function Health({ status }: { status: Status }) {
   const { problems, warnings } = status;
   const isStale = useIsUncertain();
@@ -40,9 +55,14 @@ function Health({ status }: { status: Status }) {
         <h2>{tone === "good" ? "Everything is working" : summary || "Health is unknown"}</h2>
         {tone === "good" && <p>The broker reports no problems.</p>}
         <ul>
-          {[...problems, ...warnings.map((text) => `Warning: ${text}`)].map((text) => (
+          {problems.map((text) => (
             <li key={text}>
               <Message text={text} />
+            </li>
+          ))}
+          {warnings.map((text) => (
+            <li key={text}>
+              <Warning text={text} />
             </li>
           ))}
         </ul>

@@ -23,7 +23,7 @@ import { DEFAULT_RANGE, RangePicker, timesOf } from "./range";
 import { Signals } from "./Signals";
 import { State } from "./State";
 import { Summary } from "./Summary";
-import { LastRefusal, NearDevices } from "./Trouble";
+import { Flapping, LastRefusal, NearDevices } from "./Trouble";
 import "./Device.css";
 
 async function load(id: string): Promise<{ device: Device; state: DeviceState } | null> {
@@ -117,6 +117,7 @@ export function DevicePage({ id }: { id: string }): VNode {
     <>
       <Head id={id} device={device} onErased={(next) => setErasures([...erasures, next])} />
       {erasure && <ErasureResult {...erasure} />}
+      <Flapping id={id} />
       <LastRefusal id={id} device={device} />
       <When of={loaded}>
         {(data) =>

@@ -1,4 +1,4 @@
-// Why a device is not there: its refused connections, or the ids that the user may have meant.
+// Why a device is not reliably there: its reconnects, its refused connections, or a mistyped id.
 import type { VNode } from "preact";
 import { call, path } from "../../api/client";
 import { useHasFormat4 } from "../../api/format";
@@ -6,7 +6,7 @@ import { usePoll } from "../../api/hooks";
 import type { Device } from "../../api/types";
 import { moment, number } from "../../ui/format";
 import { Message } from "../../ui/Message";
-import { DeviceLink, Note } from "../../ui/parts";
+import { DeviceLink, Note, Time } from "../../ui/parts";
 
 interface Refusal {
   at: number;
@@ -16,9 +16,24 @@ interface Refusal {
   count: number;
 }
 
-/** Both of these are hints, so a failure to load them is not reported. */
+/** All of these are hints, so a failure to load them is not reported. */
 function useHint<T>(url: string | null, pause: number): T | null | undefined {
   return usePoll(url, () => call<T>("GET", url ?? "").catch(() => null), pause).data;
+}
+
+export function Flapping({ id }: { id: string }): VNode | null {
+  const url = path(["clients", id, "flapping"]);
+  const flapping = useHint<{ flapping: { explain: string; last_at: number } | null }>(
+    url,
+    3000,
+  )?.flapping;
+  if (!flapping) return null;
+  return (
+    <Note tone="warn">
+      <strong>This device keeps reconnecting</strong>, most recently <Time at={flapping.last_at} />.{" "}
+      <Message text={flapping.explain} />
+    </Note>
+  );
 }
 
 export function LastRefusal({ id, device }: { id: string; device?: Device }): VNode | null {
