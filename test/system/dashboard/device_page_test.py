@@ -90,7 +90,9 @@ def test_a_replay_moves_the_position_and_the_charts(site, open_tab, join):
     expect(chart.locator("b")).to_have_text("35")
     expect(tab.card("Position")).to_contain_text(re.compile(r"37\.50500, 127\.00000.*replay"))
     expect(chart.locator(".has-cursor")).to_have_attribute("style", re.compile("--cursor: 25%"))
-    expect(chart).to_contain_text(slider.get_attribute("aria-valuetext"))
+    expect(page.locator(".replay strong")).to_have_text("speed 35")
+    expect(chart).to_contain_text(slider.get_attribute("aria-valuetext").removesuffix(", speed 35"))
+    tab.screenshot("replay")
 
     press(page, "Tab", "Enter")
     expect(chart.locator("b")).to_have_text("50")
@@ -103,6 +105,12 @@ def test_a_replay_moves_the_position_and_the_charts(site, open_tab, join):
     expect(tab.card("Position")).to_contain_text("replay")
     tab.button("24 hours").click()
     expect(tab.button("Latest")).to_have_attribute("aria-pressed", "true")
+
+    start = site.get("/v1/devices/car1/track")["properties"]["times"][0]
+    tab.go(f"fleet/car1?range={start}-{start + 180_000}")
+    expect(tab.card("Position")).to_contain_text(re.compile(r"37\.50300, .*end of the track"))
+    tab.go("fleet/car1?range=1000000000000-1000000001000")
+    expect(tab.card("Position")).to_contain_text(re.compile(r"37\.52000, .*present position"))
 
 
 def test_a_client_is_disconnected_and_banned_by_keyboard(site, open_tab, join):

@@ -83,7 +83,7 @@ function Details({ device, state }: { device: Device; state: DeviceState }) {
         )}
       </div>
       <div class="columns device">
-        <Location device={device} range={trip || range} cursor={cursor} />
+        <Location device={device} state={state} range={trip || range} cursor={cursor} />
         <DeviceCommands id={device.id} usual={device.mapped_commands} />
       </div>
       <Signals id={device.id} range={trip || range} state={state} cursor={cursor} />

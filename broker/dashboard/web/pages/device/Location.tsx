@@ -3,14 +3,15 @@ import type { VNode } from "preact";
 import { useCallback, useMemo } from "preact/hooks";
 import { getText, path } from "../../api/client";
 import { useAction } from "../../api/hooks";
-import type { Device, LonLat, Position } from "../../api/types";
+import type { Device, DeviceState, Json, LonLat, Position } from "../../api/types";
 import { VehicleMap } from "../../map/VehicleMap";
 import { useStore } from "../../store";
 import { download } from "../../ui/download";
-import { number } from "../../ui/format";
+import { leaves, number, reading } from "../../ui/format";
 import { Card, Empty, Failure, Note, Time, Warnings } from "../../ui/parts";
-import { timesOf, useRanged, type Cursor, type Range } from "./range";
+import { HISTORY_POINTS, timesOf, useRanged, type Cursor, type Range } from "./range";
 import { Replay } from "./Replay";
+import { speedName } from "./signalNames";
 
 const DOWNLOAD_POINTS = 10_000;
 const TRUNCATED = "The track is incomplete. Choose a shorter range.";
@@ -66,8 +67,27 @@ function positionsOf(track?: Track): Position[] {
     .filter(({ at }, point) => at !== times[point + 1]);
 }
 
-export function Location(props: { device: Device; range: Range; cursor: Cursor }): VNode {
-  const { device, range, cursor } = props;
+/** Describes the last speed up to the time `at`, as its chart does. Loads nothing without a time. */
+function useSpeed(id: string, state: DeviceState, range: Range, at?: number): string | undefined {
+  const name = speedName(leaves(state.reported));
+  const { data } = useRanged<{ signals: Record<string, [number, Json][]> }>(
+    name && at !== undefined ? id : null,
+    "history",
+    range,
+    { signals: name ?? "", points: HISTORY_POINTS },
+  );
+  if (!name || at === undefined) return undefined;
+  const [, speed] = data?.signals[name]?.findLast(([time]) => time <= at) ?? [];
+  return `${name} ${reading(speed ?? "unknown")}`;
+}
+
+export function Location(props: {
+  device: Device;
+  state: DeviceState;
+  range: Range;
+  cursor: Cursor;
+}): VNode {
+  const { device, state, range, cursor } = props;
   const { id, connected } = device;
   const { data, error } = useRanged<Track>(id, "track", range, { points: 2000 });
   const track = data?.geometry.coordinates.length ? data.geometry.coordinates : undefined;
@@ -86,7 +106,9 @@ export function Location(props: { device: Device; range: Range; cursor: Cursor }
     [cursor, positions],
   );
   const replayed = point === null ? undefined : positions[point];
-  const position = replayed ?? device.position;
+  const speed = useSpeed(id, state, range, replayed?.at);
+  const trackEnd = isLive ? undefined : positions.at(-1);
+  const position = replayed ?? trackEnd ?? device.position;
   const vehicles = useMemo(
     () => (position ? [{ id, connected, ...position }] : []),
     [id, connected, position],
@@ -101,7 +123,17 @@ export function Location(props: { device: Device; range: Range; cursor: Cursor }
       >
         {position.lat.toFixed(5)}, {position.lon.toFixed(5)} ↗
       </a>{" "}
-      · {replayed ? "replay" : <Time at={position.at} />}
+      ·{" "}
+      {replayed ? (
+        "replay"
+      ) : trackEnd ? (
+        "end of the track"
+      ) : (
+        <>
+          {!isLive && "present position, "}
+          <Time at={position.at} />
+        </>
+      )}
     </small>
   );
   return (
@@ -120,7 +152,12 @@ export function Location(props: { device: Device; range: Range; cursor: Cursor }
         </Empty>
       )}
       {(positions.length > 1 || point !== null) && (
-        <Replay times={positions.map(({ at }) => at)} point={point} moveTo={moveTo} />
+        <Replay
+          times={positions.map(({ at }) => at)}
+          point={point}
+          detail={speed}
+          moveTo={moveTo}
+        />
       )}
       {data?.properties.truncated && <Note tone="warn">{TRUNCATED}</Note>}
       <Warnings texts={data?.warnings} />

@@ -7,13 +7,14 @@ const TICK_MS = 150;
 // A longer track is played in larger steps, so that it takes at most 30 seconds.
 const TICKS_MAX = 200;
 
-/** `point` is an index of `times`, or null outside a replay. */
+/** `point` is an index of `times`, or null outside a replay. `detail` describes that point. */
 export function Replay(props: {
   times: number[];
   point: number | null;
+  detail?: string;
   moveTo: (point: number | null) => void;
 }): VNode {
-  const { times, point, moveTo } = props;
+  const { times, point, detail, moveTo } = props;
   const last = times.length - 1;
   const [isPlaying, setPlaying] = useState(false);
   useEffect(() => {
@@ -37,7 +38,7 @@ export function Replay(props: {
         <input
           type="range"
           aria-label="Replay the track"
-          aria-valuetext={time}
+          aria-valuetext={detail ? `${time}, ${detail}` : time}
           max={last}
           value={point ?? last}
           onInput={(event) => {
@@ -45,7 +46,10 @@ export function Replay(props: {
             moveTo(event.currentTarget.valueAsNumber);
           }}
         />
-        <small>{time}</small>
+        <small>
+          {time}
+          {detail && <strong class="name">{detail}</strong>}
+        </small>
       </div>
       <button
         type="button"

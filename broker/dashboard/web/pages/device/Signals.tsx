@@ -8,11 +8,10 @@ import { Chart } from "../../ui/Chart";
 import { leaves } from "../../ui/format";
 import { Card, Note, Warnings } from "../../ui/parts";
 import { findOutliers } from "./outliers";
-import { timesOf, useRanged, type Cursor, type Range } from "./range";
+import { HISTORY_POINTS, timesOf, useRanged, type Cursor, type Range } from "./range";
 import { NOT_A_SIGNAL } from "./signalNames";
 
 const WINDOW_MS = 600_000;
-const POINTS = 1500;
 const SHOWN_MAX = 16;
 const SHOWN_AT_FIRST = 6;
 const FIELDS_MAX = 100;
@@ -102,7 +101,7 @@ export function Signals({
     thinned: boolean;
     truncated: boolean;
     warnings?: string[];
-  }>(signals ? id : null, "history", range, { signals, points: POINTS });
+  }>(signals ? id : null, "history", range, { signals, points: HISTORY_POINTS });
   const past = new Map(Object.entries(history.data?.signals ?? {}));
   if (names.length === 0) return null;
   const toggle = (name: string) => {

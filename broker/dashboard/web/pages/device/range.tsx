@@ -14,6 +14,7 @@ export type Range = string;
 export type Cursor = Store<number | null>;
 
 export const DEFAULT_RANGE = "60";
+export const HISTORY_POINTS = 1500;
 const PRESETS: [Range, string][] = [
   ["10", "10 min"],
   ["60", "1 hour"],

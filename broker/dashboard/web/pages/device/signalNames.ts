@@ -17,6 +17,11 @@ const MAIN = [
   "odometer|mileage",
 ].map((names) => new RegExp(`(^|[._])(${names})($|[._])`, "i"));
 
+export function speedName(fields: [string, Json][]): string | undefined {
+  const [name] = mainSignals(fields)[0] ?? [];
+  return name && MAIN[0]?.test(name) ? name : undefined;
+}
+
 /** Returns the usual signals of a vehicle first, and fills up with other numbers and flags. */
 export function mainSignals(fields: [string, Json][]): [string, Json][] {
   const signals = fields.filter(
