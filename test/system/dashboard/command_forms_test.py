@@ -2,7 +2,7 @@
 import pytest
 from playwright.sync_api import expect
 
-from command_devices import report, send_command, take_commands
+from command_devices import await_command, reply, report, send_command, take_commands
 from dashboard_browser import SECTIONS
 from http_api import with_api
 from raw_mqtt import V5
@@ -64,6 +64,18 @@ def test_a_suggestion_keeps_its_guard_and_no_other_payload(site, open_tab):
     tab.fill(Command="ope", Payload="2", Guard="speed < 1")
     tab.fill(Command="open")
     assert terms_of(send(site, tab)) == ("open", 2, {**slow, "condition": "speed < 1"}, "doors", 60)
+
+
+def test_a_name_that_the_device_rejected_is_not_suggested(site, open_tab, join):
+    car = take_commands(join(site, V5, "car1"))
+    report(site, "car1", speed=80)
+    send_command(site, "car1", "typo", name="unlcok")
+    reply(car, car.take(), "rejected", "unknown command")
+    await_command(site, "car1", "typo", "rejected")
+    send_command(site, "car1", "guarded", name="immobilise", guard={"condition": "speed = 0"})
+    await_command(site, "car1", "guarded", "rejected")
+    names = open_tab(site).log_in("commander").go("fleet/car1").get_by_role("group", name="Suggest")
+    expect(names.get_by_role("button")).to_have_text(["unlock", "lock", "honk", "immobilise"])
 
 
 def test_a_command_is_sent_once_and_only_on_purpose(site, open_tab, join):

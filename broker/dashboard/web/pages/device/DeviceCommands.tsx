@@ -27,9 +27,21 @@ function isOpen(command: Command): boolean {
   return !FINAL_STATES.includes(command.state);
 }
 
-function wasWithdrawnLate({ state, states }: Command): boolean {
-  const wasSent = states.some((each) => each.state !== "queued" && each.state !== state);
-  return wasSent && ["cancelled", "superseded"].includes(state);
+function wasSent({ state, states }: Command): boolean {
+  return states.some((each) => each.state !== "queued" && each.state !== state);
+}
+
+function wasWithdrawnLate(command: Command): boolean {
+  return wasSent(command) && ["cancelled", "superseded"].includes(command.state);
+}
+
+/** Leaves out a name that was rejected and has never succeeded, unless a guard was the cause. */
+function namesToSuggest(commands: Command[]): string[] {
+  const namesOf = (test: (each: Command) => boolean) =>
+    commands.filter(test).map(({ name }) => name);
+  const rejected = namesOf((each) => each.state === "rejected" && (wasSent(each) || !each.guard));
+  const succeeded = namesOf(({ state }) => state === "succeeded");
+  return namesOf(({ name }) => succeeded.includes(name) || !rejected.includes(name));
 }
 
 function elapsed(ms: number): string {
@@ -108,7 +120,7 @@ function SendForm(props: { id: string; usual?: string[]; history?: History; onSe
   const draft = useCommandDraft("60", history?.models);
   const action = useAction();
   // Nothing is suggested before the guards of earlier commands are known.
-  const used = new Set([...usual, ...(history?.shown ?? []).map(({ name }) => name)]);
+  const used = new Set([...usual, ...namesToSuggest(history?.shown ?? [])]);
   const names = history ? (session.value?.commands ?? [...used].slice(0, 8)) : [];
   // After an error the command may have been stored, so the same input keeps its id.
   const [attempt, setAttempt] = useRemembered("attempt", { input: "", id: "" });
