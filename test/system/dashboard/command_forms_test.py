@@ -5,6 +5,7 @@ from playwright.sync_api import expect
 from command_devices import await_command, reply, report, send_command, take_commands
 from dashboard_browser import SECTIONS
 from http_api import with_api
+from narud_server import wait_until
 from raw_mqtt import V5
 
 PARKED = {"condition": "speed = 0", "max_age_s": 600, "wait": True, "for_s": 120}
@@ -80,10 +81,9 @@ def test_a_name_that_the_device_rejected_is_not_suggested(site, open_tab, join):
 
 def test_a_command_is_sent_once_and_only_on_purpose(site, open_tab, join):
     def lose_response(route):
-        if route.request.method != "POST":
-            return route.continue_()
-        route.fetch()
-        return route.abort()
+        if route.request.method == "POST":
+            route.fetch()
+        route.abort()
 
     take_commands(join(site, V5, "car1"))
     report(site, "car1", status="rented")
@@ -101,8 +101,12 @@ def test_a_command_is_sent_once_and_only_on_purpose(site, open_tab, join):
 
     page.route("**/car1/commands", lose_response)
     tab.confirm("Send anyway")
-    expect(tab.card("Commands").get_by_role("alert")).to_contain_text("does not respond")
+    failure = tab.card("Commands").get_by_role("alert")
+    expect(failure).to_contain_text("may have been sent. It is safe to press Send again")
+    tab.screenshot("unconfirmed-command")
     page.unroute("**/car1/commands")
+    expect(page.locator(".command")).to_contain_text("stop")
+    expect(failure).to_have_count(0)
     tab.go("fleet")
     tab.go("fleet/car1")
     tab.button("Send").click()
@@ -111,6 +115,20 @@ def test_a_command_is_sent_once_and_only_on_purpose(site, open_tab, join):
     assert len(site.get("/v1/devices/car1/commands")["commands"]) == 1
     tab.button("Cancel").click()
     expect(tab.card("Commands")).to_contain_text("may still carry it out")
+
+
+def test_a_phone_shows_the_sent_command_above_its_navigation(site, open_tab):
+    report(site, "car1", lat=50, lon=8)
+    tab = open_tab(site, viewport={"width": 390, "height": 844}).log_in("commander")
+    page = tab.go("fleet/car1")
+    tab.button("unlock").click()
+    tab.button("Send").evaluate("(send) => scrollBy(0, send.getBoundingClientRect().bottom - 770)")
+    page.get_by_label("Group").press("Enter")
+    steps = page.locator(".timeline")
+    expect(steps).to_contain_text("queued")
+    edge = page.get_by_role("navigation").bounding_box()["y"]
+    wait_until(lambda: (box := steps.bounding_box())["y"] + box["height"] < edge)
+    tab.screenshot("phone-send")
 
 
 def test_a_campaign_warns_and_reaches_the_confirmed_devices(site, open_tab):

@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { call, get, path } from "../../api/client";
+import { call, get, isOutage, path } from "../../api/client";
 import { FINAL_STATES, newId } from "../../api/commands";
 import { findDoubts } from "../../api/doubts";
 import { useAction, useHasMoved, usePoll } from "../../api/hooks";
@@ -11,6 +11,7 @@ import { duration, exactDuration, number, valueText } from "../../ui/format";
 import { ConfirmDialog, Form } from "../../ui/forms";
 import { Message } from "../../ui/Message";
 import { Badge, Card, Empty, Failure, Note, Time, toneOf, Warnings, When } from "../../ui/parts";
+import { useReveal } from "../../ui/reveal";
 import { CommandFields, GuardText, useCommandDraft } from "../CommandFields";
 
 const SHOWN_MAX = 30;
@@ -63,10 +64,16 @@ function QueuedReason({ command }: { command: Command }) {
   return <p class="detail">Stored. {reason && <Message text={reason} />}</p>;
 }
 
-function Timeline(props: { command: Command; hasMoved: boolean; cancel: () => void }) {
+function Timeline(props: {
+  command: Command;
+  isJustSent: boolean;
+  hasMoved: boolean;
+  cancel: () => void;
+}) {
   const { command, hasMoved, cancel } = props;
+  const item = useReveal<HTMLLIElement>(props.isJustSent);
   return (
-    <li class="command">
+    <li ref={item} class="command">
       <div class="row between">
         <div class="row">
           <strong class="name" title={command.id}>
@@ -115,7 +122,32 @@ function Timeline(props: { command: Command; hasMoved: boolean; cancel: () => vo
   );
 }
 
-function SendForm(props: { id: string; usual?: string[]; history?: History; onSent: () => void }) {
+/** `isListed` is true once the device's commands include the one whose request has failed. */
+function SendFailure({ error, isListed }: { error: Error; isListed: boolean }) {
+  const box = useReveal<HTMLDivElement>(error);
+  const mayBeStored = isOutage(error) && error.status !== 429;
+  if (mayBeStored && isListed) return null;
+  return (
+    <div ref={box}>
+      <Note tone="bad">
+        <Message text={error.message} />
+        {mayBeStored && (
+          <p>
+            <strong>The command may have been sent.</strong> It is safe to press Send again: with
+            the same input, no second command is created.
+          </p>
+        )}
+      </Note>
+    </div>
+  );
+}
+
+function SendForm(props: {
+  id: string;
+  usual?: string[];
+  history?: History;
+  onSent: (id: string) => void;
+}) {
   const { history, usual = USUAL_NAMES } = props;
   const draft = useCommandDraft("60", history?.models);
   const action = useAction();
@@ -138,7 +170,7 @@ function SendForm(props: { id: string; usual?: string[]; history?: History; onSe
     const command = await call<Command>("POST", url, draft.json(id));
     setAttempt(() => ({ input: "", id: "" }));
     draft.markSent();
-    props.onSent();
+    props.onSent(id);
     if (isRepeat && !isOpen(command)) {
       throw new Error(
         `The earlier attempt was stored, and has ended as ${command.state}. Press Send for a new command.`,
@@ -173,7 +205,12 @@ function SendForm(props: { id: string; usual?: string[]; history?: History; onSe
             Send
           </button>
         </div>
-        <Failure error={action.error} />
+        {action.error && (
+          <SendFailure
+            error={action.error}
+            isListed={history?.shown.some(({ id }) => id === attempt.id) ?? false}
+          />
+        )}
       </Form>
       {doubted && (
         <ConfirmDialog
@@ -226,6 +263,11 @@ export function DeviceCommands({ id, usual }: { id: string; usual?: string[] }):
     ({ shown }) => (shown.some((each) => isOpen(each) && each.state !== "queued") ? 300 : 1000),
   );
   const action = useAction();
+  const [sentId, setSentId] = useState("");
+  const onSent = (commandId: string) => {
+    setSentId(commandId);
+    commands.reload();
+  };
   const hasMoved = useHasMoved(commands.data?.shown.map((each) => each.id));
   const cancel = (command: Command) =>
     action.run(() =>
@@ -234,7 +276,7 @@ export function DeviceCommands({ id, usual }: { id: string; usual?: string[] }):
   return (
     <Card title="Commands" flush>
       {may("sendCommand") && (
-        <SendForm id={id} usual={usual} history={commands.data} onSent={commands.reload} />
+        <SendForm id={id} usual={usual} history={commands.data} onSent={onSent} />
       )}
       <Failure error={action.error} />
       <When of={commands}>
@@ -249,6 +291,7 @@ export function DeviceCommands({ id, usual }: { id: string; usual?: string[] }):
                 <Timeline
                   key={command.id}
                   command={command}
+                  isJustSent={command.id === sentId}
                   hasMoved={hasMoved(row)}
                   cancel={() => cancel(command)}
                 />
