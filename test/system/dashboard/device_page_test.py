@@ -8,7 +8,7 @@ import urllib.parse
 import pytest
 from playwright.sync_api import expect
 
-from command_devices import report
+from command_devices import report, send_command
 from dashboard_browser import MARKUP, SECTIONS
 from http_api import with_api
 from narud_server import ROOT, wait_until
@@ -153,6 +153,7 @@ def test_a_client_is_disconnected_and_banned_by_keyboard(site, open_tab, join):
 def test_a_ban_is_shown_to_those_who_cannot_remove_it(site, open_tab, join):
     join(site, V5, "car1")
     assert site.api("PUT", "/v1/bans/client/car1", {"reason_text": "floods"})[0] == 201
+    send_command(site, "car1", "waiting")
     for role, devices, said in (
         ("viewer", {}, "car1 is banned"),
         ("admin", {"devices": "car*"}, "cannot connect"),
@@ -161,6 +162,7 @@ def test_a_ban_is_shown_to_those_who_cannot_remove_it(site, open_tab, join):
         page = tab.go("fleet/car1")
         expect(page.get_by_role("status").filter(has_text=said)).to_contain_text("floods")
         expect(tab.button("Remove ban")).to_have_count(0)
+        expect(page.locator(".command")).to_contain_text(re.compile("cannot connect.*banned"))
     tab.button("Actions").click()
     expect(page.locator(".page-head").get_by_role("listitem")).to_have_text(["Disconnect", "Erase"])
 

@@ -20,7 +20,7 @@ interface Ban {
   expires_at: number | null;
 }
 
-interface Bans {
+export interface Bans {
   bans: Ban[];
   /** The broker's description, for a token that cannot list the bans. */
   explain?: string | null;
@@ -53,6 +53,18 @@ export function useBans(id: string, user?: string | null): Loaded<Bans> {
   return usePoll<Bans>(JSON.stringify([id, user]), load, 5000);
 }
 
+/** Returns a sentence about the ban that keeps the device from connecting, if it has one. */
+export function describeBan(data?: Bans): string | undefined {
+  const [ban] = data?.bans ?? [];
+  if (!ban) return data?.explain ?? undefined;
+  const subject = ban.kind === "client" ? "client id" : "user";
+  return `It cannot connect, because its ${subject} is banned until ${endOf(ban)}.`;
+}
+
+function endOf({ expires_at }: Ban): string {
+  return expires_at ? moment(expires_at) : "the ban is removed";
+}
+
 function describeMissing({ missing = [] }: ClusterAnswer): string {
   return missing.length > 0 ? ` Node ${missing.join(", ")} has not confirmed the change.` : "";
 }
@@ -80,7 +92,7 @@ export function BanNotes({ data, onDone }: { data?: Bans; onDone: OnDone }): VNo
                 {ban.kind === "client" ? "The client id" : "The user"} <bdi>{ban.value}</bdi> is
                 banned
               </strong>{" "}
-              until {ban.expires_at ? moment(ban.expires_at) : "the ban is removed"}.
+              until {endOf(ban)}.
               {ban.reason_text && (
                 <p>
                   Reason: <bdi>{ban.reason_text}</bdi>

@@ -10,6 +10,7 @@ import { moment, words } from "../../ui/format";
 import { Card, DeviceLink, Empty, Facts, Time, When } from "../../ui/parts";
 import { OpenAlerts } from "../alerts/OpenAlerts";
 import { Events, Trips } from "./Activity";
+import { describeBan, useBans } from "./Bans";
 import { Delivery } from "./Delivery";
 import { DeviceCommands } from "./DeviceCommands";
 import { DeviceTags } from "./DeviceTags";
@@ -56,7 +57,7 @@ function Connection({ device }: { device: Device }) {
   );
 }
 
-function Details({ device, state }: { device: Device; state: DeviceState }) {
+function Details({ device, state, ban }: { device: Device; state: DeviceState; ban?: string }) {
   const [range, setRange] = useParameter("range", DEFAULT_RANGE);
   const [trip, setTrip] = useParameter("trip");
   const chooseRange = (chosen: string) => {
@@ -84,7 +85,11 @@ function Details({ device, state }: { device: Device; state: DeviceState }) {
       </div>
       <div class="columns device">
         <Location device={device} state={state} range={trip || range} cursor={cursor} />
-        <DeviceCommands id={device.id} usual={device.mapped_commands} />
+        <DeviceCommands
+          id={device.id}
+          usual={device.mapped_commands}
+          ban={device.connected ? undefined : ban}
+        />
       </div>
       <Signals id={device.id} range={trip || range} state={state} cursor={cursor} />
       <OpenAlerts limit={10} device={device.id} />
@@ -113,16 +118,22 @@ export function DevicePage({ id }: { id: string }): VNode {
   const [erasures, setErasures] = useState<Erasure[]>([]);
   const erasure = erasures.at(-1);
   const device = loaded.data?.device;
+  const bans = useBans(id, device?.identity);
   return (
     <>
-      <Head id={id} device={device} onErased={(next) => setErasures([...erasures, next])} />
+      <Head
+        id={id}
+        device={device}
+        bans={bans}
+        onErased={(next) => setErasures([...erasures, next])}
+      />
       {erasure && <ErasureResult {...erasure} />}
       <Flapping id={id} />
       <LastRefusal id={id} device={device} />
       <When of={loaded}>
         {(data) =>
           data ? (
-            <Details key={erasures.length} {...data} />
+            <Details key={erasures.length} {...data} ban={describeBan(bans.data)} />
           ) : (
             <>
               <Empty title="Unknown device">It has never connected, or has been forgotten.</Empty>

@@ -57,15 +57,25 @@ function termsOf({ sender, group, created_at, expires_at }: Command): string {
 }
 
 /** A list of commands lacks the reason. A failure to load it is left to that list to report. */
-function QueuedReason({ command }: { command: Command }) {
+function QueuedReason({ command, ban }: { command: Command; ban?: string }) {
   const url = path(["devices", command.device, "commands", command.id]);
   const reason = usePoll(url, () => get<Command>(url).catch(() => null), 10_000).data
     ?.queued_reason;
-  return <p class="detail">Stored. {reason && <Message text={reason} />}</p>;
+  return (
+    <p class="detail">
+      Stored. {reason && <Message text={reason} />}{" "}
+      {ban && (
+        <strong>
+          <Message text={ban} />
+        </strong>
+      )}
+    </p>
+  );
 }
 
 function Timeline(props: {
   command: Command;
+  ban?: string;
   isJustSent: boolean;
   hasMoved: boolean;
   cancel: () => void;
@@ -117,7 +127,7 @@ function Timeline(props: {
       {wasWithdrawnLate(command) && (
         <Note tone="warn">The command was already sent, so the device may still carry it out.</Note>
       )}
-      {command.state === "queued" && <QueuedReason command={command} />}
+      {command.state === "queued" && <QueuedReason command={command} ban={props.ban} />}
     </li>
   );
 }
@@ -255,8 +265,9 @@ async function loadCommands(id: string, known?: History): Promise<History> {
   return { shown, models };
 }
 
-/** `usual` has the names to offer before any command was sent. */
-export function DeviceCommands({ id, usual }: { id: string; usual?: string[] }): VNode {
+/** `usual` has the names to offer before any command was sent. `ban` describes a ban. */
+export function DeviceCommands(props: { id: string; usual?: string[]; ban?: string }): VNode {
+  const { id, usual, ban } = props;
   const commands = usePoll<History>(
     id,
     (_read, known) => loadCommands(id, known),
@@ -291,6 +302,7 @@ export function DeviceCommands({ id, usual }: { id: string; usual?: string[] }):
                 <Timeline
                   key={command.id}
                   command={command}
+                  ban={ban}
                   isJustSent={command.id === sentId}
                   hasMoved={hasMoved(row)}
                   cancel={() => cancel(command)}

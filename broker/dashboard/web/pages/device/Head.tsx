@@ -2,6 +2,7 @@
 import type { VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { call, path } from "../../api/client";
+import type { Loaded } from "../../api/hooks";
 import { may, session } from "../../api/session";
 import type { Device } from "../../api/types";
 import { lastAddress } from "../../router";
@@ -9,7 +10,7 @@ import { clock } from "../../ui/format";
 import { ConfirmDialog } from "../../ui/forms";
 import { findTag, useDeviceName } from "../../ui/names";
 import { Badge, Note, PageHead, PresenceBadge } from "../../ui/parts";
-import { BanDialog, BanNotes, useBans } from "./Bans";
+import { BanDialog, BanNotes, type Bans } from "./Bans";
 import { EraseDialog, type Erasure } from "./Erase";
 import { Menu } from "./Menu";
 import { RawMessages } from "./RawMessages";
@@ -48,12 +49,12 @@ function DisconnectDialog(props: {
 export function Head(props: {
   id: string;
   device?: Device;
+  bans: Loaded<Bans>;
   onErased: (erasure: Erasure) => void;
 }): VNode {
-  const { id, device } = props;
+  const { id, device, bans } = props;
   const title = useTitle(id, device);
   const plate = findTag(device?.tags ?? {}, "plate");
-  const bans = useBans(id, device?.identity);
   const [dialog, setDialog] = useState<"disconnect" | "ban" | "erase">();
   const [isTracing, setTracing] = useState(false);
   const [outcome, setOutcome] = useState("");
