@@ -150,6 +150,19 @@ def test_a_sort_and_an_export_cover_the_whole_selection(site, open_tab, join):
     ]
 
 
+def test_the_list_and_its_export_have_the_plate_by_default(site, open_tab):
+    report(site, "car", lat=50, lon=8)
+    tags = {"depot": "north", "model": "ev6", "plate": "B-NA 1042"}
+    site.api("PUT", "/v1/devices/car/tags", {"tags": tags})
+    tab = open_fleet(site, open_tab)
+    expect(tab.card("Devices").get_by_role("cell")).to_contain_text(["car", "B-NA 1042", "north"])
+    tab.screenshot("fleet-plate")
+    with tab.page.expect_download() as download:
+        tab.button("Export CSV").click()
+    [row] = csv.DictReader(download.value.path().read_text("utf-8-sig").splitlines())
+    assert row["tag.plate"] == "B-NA 1042"
+
+
 def test_a_phone_shows_the_map_or_the_list_at_once(site, open_tab):
     for number in range(3):
         report(site, f"car-{number}", lat=50 + number, lon=8, tamper=number == 1)

@@ -12,6 +12,9 @@ const KEPT_MAX = 2000;
 export const nameTag = new Store(localStorage.getItem(KEY) ?? "");
 nameTag.listeners.add((key) => localStorage.setItem(KEY, key));
 
+/** These tags name a device in its heading, in this order, unless the user has chosen another. */
+export const USUAL_NAME_TAGS = ["name", "plate"];
+
 const known = new Map<string, { at: number; tags: Promise<Tags> }>();
 
 /** The keys of tags ignore case. */

@@ -8,7 +8,7 @@ import type { Device } from "../../api/types";
 import { lastAddress } from "../../router";
 import { clock } from "../../ui/format";
 import { ConfirmDialog } from "../../ui/forms";
-import { findTag, useDeviceName } from "../../ui/names";
+import { findTag, useDeviceName, USUAL_NAME_TAGS } from "../../ui/names";
 import { Badge, Note, PageHead, PresenceBadge } from "../../ui/parts";
 import { BanDialog, BanNotes, type Bans } from "./Bans";
 import { EraseDialog, type Erasure } from "./Erase";
@@ -20,7 +20,8 @@ import { Trace } from "./Trace";
 function useTitle(id: string, device?: Device): string {
   const tags = device?.tags ?? {};
   const chosen = useDeviceName(id, tags);
-  return chosen === id ? (findTag(tags, "name") ?? findTag(tags, "plate") ?? id) : chosen;
+  if (chosen !== id) return chosen;
+  return USUAL_NAME_TAGS.map((key) => findTag(tags, key)).find(Boolean) ?? id;
 }
 
 function DisconnectDialog(props: {

@@ -6,7 +6,7 @@ import { useParameter } from "../../router";
 import { useStore } from "../../store";
 import { number } from "../../ui/format";
 import { usePager } from "../../ui/forms";
-import { nameTag } from "../../ui/names";
+import { nameTag, USUAL_NAME_TAGS } from "../../ui/names";
 import { Card, Empty, Failure, Note, When } from "../../ui/parts";
 import { DeviceTable } from "./DeviceTable";
 import { exportDevices } from "./export";
@@ -65,7 +65,10 @@ function withoutRepeats(keys: string[]): string[] {
   return [...new Map(keys.filter(Boolean).map((key) => [key.toLowerCase(), key])).values()];
 }
 
-/** The chosen tags or else one tag, and the tags in which a search has found its text. */
+/**
+ * The chosen tags, or else those that name devices and one other. The tags in which a search has
+ * found its text follow.
+ */
 function tagColumns(devices: Device[], chosen: string[], find: string, order: Order): string[] {
   const known = new Set(devices.flatMap((each) => Object.keys(each.tags ?? {})));
   const others = [...known]
@@ -73,7 +76,11 @@ function tagColumns(devices: Device[], chosen: string[], find: string, order: Or
     .filter((key) => key.toLowerCase() !== nameTag.value.toLowerCase());
   const hasPart = (text = "") => searchForm(text).includes(searchForm(find));
   const found = others.filter((key) => find && devices.some((each) => hasPart(each.tags?.[key])));
-  const usual = chosen.length > 0 ? chosen : others.slice(0, 1);
+  const isName = (key: string) => USUAL_NAME_TAGS.includes(key.toLowerCase());
+  const usual =
+    chosen.length > 0
+      ? chosen
+      : [...others.filter(isName), others.find((key) => !isName(key)) ?? ""];
   const sorted = /^tag\.(.*)/.exec(order.column)?.[1] ?? "";
   return withoutRepeats([...usual, ...found.slice(0, 2), sorted]);
 }
