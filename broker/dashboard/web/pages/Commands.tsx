@@ -3,6 +3,7 @@ import { Fragment, type VNode } from "preact";
 import { useState } from "preact/hooks";
 import { call, getOrNull, path, requireComplete } from "../api/client";
 import { newId } from "../api/commands";
+import { suggestTags } from "../api/doubts";
 import { useAction, useDraft, useGet } from "../api/hooks";
 import { may } from "../api/session";
 import type { Campaign, DryRun } from "../api/types";
@@ -153,8 +154,9 @@ function NewCampaign() {
       return call<DryRun>("POST", path("campaigns"), `${fields},"command":${command}}`);
     };
     const dryRun = requireComplete(await post({ dry_run: true }));
+    dryRun.warnings = await suggestTags(dryRun.warnings);
     if (dryRun.devices === 0) {
-      const reasons = (dryRun.warnings ?? []).map(sentence);
+      const reasons = dryRun.warnings.map(sentence);
       throw new Error(["No known device matches this selection.", ...reasons].join(" "));
     }
     if (plan.start_at && plan.start_at + START_TOLERANCE_MS < dryRun.created_at) {

@@ -1,8 +1,9 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { path } from "../api/client";
+import { suggestTags } from "../api/doubts";
 import { useHasFormat4 } from "../api/format";
-import { useFields, useGet, useSettled } from "../api/hooks";
+import { useFields, usePoll, useSettled } from "../api/hooks";
 import { may } from "../api/session";
 import { href, navigate, useParameter } from "../router";
 import { Store, useStore } from "../store";
@@ -45,8 +46,10 @@ export function Fleet(): VNode {
   const selection = { search, find, connected, where, signals };
   const alerts = useAlerts();
   // The check can read every device, so it is not a part of the list's polling.
-  const checked = useGet<{ warnings?: string[] }>(
-    where ? path("unknown-names", { where }) : null,
+  const checked = usePoll(
+    where || null,
+    async (read) =>
+      suggestTags((await read<{ warnings?: string[] }>(path("unknown-names", { where }))).warnings),
     60_000,
   );
   // A search shows the list, because a device that it finds can lack a position.
@@ -92,7 +95,7 @@ export function Fleet(): VNode {
           Only devices where <code>{where}</code>
         </p>
       )}
-      <Warnings texts={checked.data?.warnings} />
+      <Warnings texts={checked.data} />
       <div class={signals || tags ? "fleet devices wide-list" : "fleet devices"}>
         {view !== "map" && (
           <DeviceList selection={selection} chosenTags={namesOf(tags)} alerts={alerts} />
