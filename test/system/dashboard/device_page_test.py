@@ -9,12 +9,11 @@ import pytest
 from playwright.sync_api import expect
 
 from command_devices import report, send_command
-from dashboard_browser import MARKUP, SECTIONS
+from dashboard_browser import MARKUP, SECTIONS, expect_accessible
 from http_api import with_api
-from narud_server import ROOT, wait_until
+from narud_server import wait_until
 from raw_mqtt import V5
 
-AXE = ROOT / "build/dashboard/node_modules/axe-core/axe.min.js"
 BANNED = 0x8A
 
 
@@ -41,14 +40,6 @@ def press(page, *keys):
 def choose(tab, action):
     tab.button("Actions").click()
     tab.button(action).click()
-
-
-def expect_accessible(page):
-    page.evaluate(AXE.read_text())
-    found = page.evaluate("axe.run({resultTypes: ['violations']})")["violations"]
-    serious = [each for each in found if each["impact"] in ("serious", "critical")]
-    assert [(each["id"], each["nodes"][0]["html"]) for each in serious] == []
-    assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
 
 
 def test_the_page_begins_with_the_plate_and_leads_to_raw_messages(site, open_tab, join):

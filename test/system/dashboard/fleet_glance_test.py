@@ -7,12 +7,11 @@ import pytest
 from playwright.sync_api import expect
 
 from command_devices import report
-from dashboard_browser import SECTIONS
+from dashboard_browser import AXE, SECTIONS
 from http_api import with_api
-from narud_server import ROOT, wait_until
+from narud_server import wait_until
 from raw_mqtt import V5
 
-AXE = ROOT / "build/dashboard/node_modules/axe-core/axe.min.js"
 # Keeps the texts and the turns of the map's last drawing. A drawing begins with the canvas's width.
 WATCH_DRAWING = """
     const pen = CanvasRenderingContext2D.prototype, { fillText, rotate } = pen;

@@ -6,9 +6,9 @@ import pytest
 from playwright.sync_api import expect
 
 from command_devices import report, send_command, take_commands
-from dashboard_browser import MARKUP, SECTIONS
+from dashboard_browser import AXE, MARKUP, SECTIONS
 from http_api import ApiClient, with_api
-from narud_server import ROOT, wait_until
+from narud_server import wait_until
 from raw_mqtt import V5
 from stepped_clock import SteppedClock
 
@@ -16,7 +16,6 @@ DEFINITIONS = (
     "alert service\nwhen km > 1000\nalert theft\nwhen tamper\n"
     "trip drive\nbegin speed > 0\ntags plate\n"
 )
-AXE = ROOT / "build/dashboard/node_modules/axe-core/axe.min.js"
 # Notes whether the first row's button is disabled at the moment when car-03 arrives there.
 WATCH_FIRST_ROW = """(rows) => new MutationObserver(() => {
     if (rows.firstChild.textContent.includes("theftcar-03"))

@@ -8,8 +8,9 @@ import shutil
 import subprocess
 
 from http_api import ApiClient, create_token
-from narud_server import DEFAULT_SECTIONS, naru_binary
+from narud_server import DEFAULT_SECTIONS, ROOT, naru_binary
 
+AXE = ROOT / "build/dashboard/node_modules/axe-core/axe.min.js"
 WAIT_MS = 60_000
 NEXT_FRAME = "() => new Promise((go) => requestAnimationFrame(() => setTimeout(go)))"
 MARKUP = "<img src=x onerror=alert(1) id=planted>\"'&%?"
@@ -24,6 +25,14 @@ def launch(chromium, local_ports=None):
     # Chromium's sandbox does not run as root. Only loopback addresses resolve.
     return chromium.launch(executable_path=shutil.which("chromium"), args=[
         "--no-sandbox", "--no-proxy-server", "--host-resolver-rules=" + ", ".join(rules)])
+
+
+def expect_accessible(page):
+    page.evaluate(AXE.read_text())
+    found = page.evaluate("axe.run({resultTypes: ['violations']})")["violations"]
+    serious = [each for each in found if each["impact"] in ("serious", "critical")]
+    assert [(each["id"], each["nodes"][0]["html"]) for each in serious] == []
+    assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
 
 
 @contextlib.contextmanager
