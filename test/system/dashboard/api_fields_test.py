@@ -108,6 +108,17 @@ KINDS = {
 ON_THE_MAP = {"geojson"}
 # The page chooses a command's id, and makes the dry run of a campaign itself.
 AUTOMATIC = {"CommandRequest": {"id"}, "CampaignRequest": {"selection", "dry_run"}}
+# Only `naru` and the API start a rollout.
+OF_A_ROLLOUT = {
+    "firmware",
+    "stages",
+    "soak_s",
+    "healthy",
+    "report_within_s",
+    "enough_percent",
+    "pause_percent",
+    "reached_by",
+}
 
 
 @pytest.fixture
@@ -126,7 +137,11 @@ def fields_of(site, name):
 
     def collect(schema):
         for field, value in schemas[schema]["properties"].items():
+            if schema == "CampaignRequest" and field in OF_A_ROLLOUT:
+                continue
             inner = value.get("$ref", "").rpartition("/")[2]
+            if (schema, field) == ("CampaignRequest", "command"):
+                inner = "CommandRequest"  # The schema is open, because a rollout needs no name.
             yield from collect(inner) if "properties" in schemas.get(inner, {}) else [field]
 
     return set(collect(name)) - AUTOMATIC.get(name, set())

@@ -136,6 +136,38 @@ export interface Command {
   result: Json;
 }
 
+/** How far a rollout has come on one device. */
+export type Health =
+  | "pending"
+  | "offline"
+  | "in_progress"
+  | "unconfirmed"
+  | "healthy"
+  | "unhealthy"
+  | "silent"
+  | "failed"
+  | "skipped";
+
+/** The counts by health add up to `devices`. */
+export interface Stage extends Record<Health, number> {
+  devices: number;
+  opened_at: number | null;
+}
+
+export interface Rollout {
+  /** The newest open stage, counted from 1. */
+  stage: number;
+  /** Why the rollout waits or is paused. */
+  reason: string | null;
+  soak_until: number | null;
+  soak_s: number;
+  healthy: string | null;
+  report_within_s: number;
+  enough_percent: number;
+  pause_percent: number;
+  stages: Stage[];
+}
+
 export interface Campaign {
   id: string;
   state: string;
@@ -155,6 +187,8 @@ export interface Campaign {
   created_at: number;
   devices: number;
   totals: Record<string, number>;
+  firmware?: { name: string; version: string } | null;
+  rollout?: Rollout | null;
   warnings?: string[];
 }
 
@@ -171,6 +205,9 @@ export interface CampaignResult {
   state: string;
   at: number | null;
   result: Json;
+  /** Only the results of a rollout have these. */
+  health?: Health;
+  health_reason?: string | null;
 }
 
 export interface Payload {

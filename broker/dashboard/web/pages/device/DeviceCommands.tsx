@@ -15,6 +15,8 @@ import { useReveal } from "../../ui/reveal";
 import { CommandFields, GuardText, useCommandDraft } from "../CommandFields";
 
 const SHOWN_MAX = 30;
+// Only a rollout sends this command.
+const FIRMWARE_COMMAND = "naru-firmware";
 const USUAL_NAMES = ["unlock", "lock", "honk"];
 
 interface History {
@@ -42,7 +44,10 @@ function namesToSuggest(commands: Command[]): string[] {
     commands.filter(test).map(({ name }) => name);
   const rejected = namesOf((each) => each.state === "rejected" && (wasSent(each) || !each.guard));
   const succeeded = namesOf(({ state }) => state === "succeeded");
-  return namesOf(({ name }) => succeeded.includes(name) || !rejected.includes(name));
+  return namesOf(
+    ({ name }) =>
+      name !== FIRMWARE_COMMAND && (succeeded.includes(name) || !rejected.includes(name)),
+  );
 }
 
 function elapsed(ms: number): string {
