@@ -14,6 +14,7 @@ import { Certificates } from "./pages/Certificates";
 import { Cluster } from "./pages/Cluster";
 import { Commands } from "./pages/Commands";
 import { DevicePage } from "./pages/device/Device";
+import { Firmware } from "./pages/firmware/Firmware";
 import { Fleet, OpenDevice } from "./pages/Fleet";
 import { Overview } from "./pages/Overview";
 import { Pipeline } from "./pages/pipeline/Pipeline";
@@ -34,6 +35,7 @@ const SECTIONS: [IconName, string][] = [
   ["fleet", "Fleet"],
   ["alerts", "Alerts"],
   ["commands", "Commands"],
+  ["firmware", "Firmware"],
   ["pipeline", "Pipeline"],
   ["topics", "Topics"],
   ["cluster", "Cluster"],
@@ -61,6 +63,7 @@ function Page({
   if (section === "trip") return <DefinitionPage kind={TRIP} name={name} />;
   if (section === "certificates") return <Certificates />;
   if (section === "commands") return name ? <CampaignPage id={name} /> : <Commands />;
+  if (section === "firmware") return <Firmware />;
   if (section === "pipeline") return <Pipeline />;
   if (section === "rules") return <RulePage name={name} />;
   if (section === "sinks") return <SinkPage name={name} />;

@@ -15,8 +15,9 @@ from replicated_cluster import ReplicatedCluster, await_settled, await_leaders, 
 BANNER = "This page is incomplete or out of date."
 UNKNOWN = "Unknown: the data is unavailable."
 EMPTY_OR_ZERO = re.compile(
-    r"No (devices|positions|alert|campaigns|dead letters|messages)|no such"
-    r"|Unknown device|Everything is working|\b0 (records|online|offline|topics|B\b)"
+    r"No (devices|positions|alert|campaigns|dead letters|messages|rollouts|files)|no such"
+    r"|No device reports|Unknown device|Everything is working"
+    r"|\b0 (records|online|offline|topics|B\b)"
 )
 # The address, the heading, and a text that the page has during the outage.
 PAGES = [
@@ -29,6 +30,7 @@ PAGES = [
     ("alert/theft", "theft", UNKNOWN),
     ("commands", "Commands", UNKNOWN),
     ("commands/recall", "Campaign", UNKNOWN),
+    ("firmware", "Firmware", UNKNOWN),
     ("pipeline", "Pipeline", "? records"),
     ("rules/telemetry", "telemetry", "Dead letters?"),
     ("sinks/archive", "archive", UNKNOWN),

@@ -302,6 +302,7 @@ def test_each_page_fits_and_passes_axe(site, open_tab, width, scheme):
         "trip",
         "zones",
         "commands",
+        "firmware",
         "pipeline",
         "rules",
         "sinks",

@@ -24,7 +24,14 @@ import {
   Warnings,
   When,
 } from "../ui/parts";
-import { CampaignBadge, CampaignProgress, commandFacts, failuresOf, selectionOf } from "./Campaign";
+import {
+  CampaignBadge,
+  CampaignProgress,
+  commandFacts,
+  failuresOf,
+  selectionOf,
+  titleOf,
+} from "./Campaign";
 import { CommandFields, useCommandDraft } from "./CommandFields";
 import { HeldCommands } from "./HeldCommands";
 
@@ -231,7 +238,11 @@ export function Commands(): VNode {
   const columns = ["Command", "Devices", "State", "Progress", "Total>", "Failed>", "Created"];
   return (
     <>
-      <PageHead title="Commands" />
+      <PageHead title="Commands">
+        <a class="button" href={href("firmware")}>
+          Firmware
+        </a>
+      </PageHead>
       <HeldCommands />
       {may("createCampaign") && <NewCampaign />}
       <Card title="Campaigns" flush>
@@ -248,7 +259,7 @@ export function Commands(): VNode {
                   <tr key={campaign.id}>
                     <td>
                       <a class="name" href={href("commands", campaign.id)} title={campaign.id}>
-                        {campaign.command.name}
+                        {titleOf(campaign)}
                       </a>
                     </td>
                     <td class="mono">
