@@ -73,6 +73,7 @@ void GuardCheck::doubt_times(WallMillis until) {
 }
 
 void GuardCheck::trust_clock() {
+  states_.runs().restart_all();
   if (context_.wall > doubted_.until) doubted_ = {};
 }
 

@@ -28,6 +28,10 @@ class GuardRuns {
              WallMillis at, StateSection::Order order) const;
   // Call for a report of this time that has not reached the state.
   void note_missed(BytesView device, WallMillis at) const;
+  // Call when the clock may have jumped forward. The jump would count as part of each run.
+  void restart_all() const {
+    runs_.each([](auto& devices) { devices.clear(); });
+  }
   // Call on each tick. Forgets the runs whose commands have ended.
   void sweep();
 

@@ -77,6 +77,18 @@ TEST_CASE("a report that the store refuses ends the trust in older values", "[se
   CHECK(bench.check(recent).empty());
 }
 
+TEST_CASE("the jump of a clock that is set is no part of a guard's duration", "[session][guard]") {
+  const CommandGuard for_an_hour{"speed = 0", 86'400, true, 3'600};
+  GuardBench bench;
+  CHECK_FALSE(bench.check(for_an_hour).empty());
+  bench.report(R"({"speed":0})");
+  bench.wall += 7'200'000;
+  bench.core.fleet().on_clock_trusted();
+  bench.pass_second();
+  bench.report(R"({"speed":0})");
+  CHECK_FALSE(bench.check(for_an_hour).empty());
+}
+
 TEST_CASE("only a waiting guard distrusts values before the connection", "[session][guard]") {
   GuardBench bench;
   bench.connect(0);
