@@ -44,6 +44,9 @@ class LaneFirmware final : public DeviceProtocol {
   bool is_unacknowledged(const CommandRow& command) const override {
     return command.name == firmware_command && state_of(command) <= CommandState::accepted;
   }
+  bool progresses_while_accepted(const CommandRow& command) const override {
+    return command.name == firmware_command;
+  }
   bool has_left(const LaneState& /*lane*/, const CommandRow& command) const override {
     return command.name == firmware_command && state_of(command) == CommandState::running;
   }

@@ -68,6 +68,8 @@ class CommandDelivery {
   virtual bool offer(LaneState& /*lane*/, const CommandRow& /*command*/) { return false; }
   // Returns true if the command counts as delivered, though its device has not acknowledged it.
   virtual bool is_unacknowledged(const CommandRow& /*command*/) const { return false; }
+  // Returns true if the device reports progress in the state `accepted` too.
+  virtual bool progresses_while_accepted(const CommandRow& /*command*/) const { return false; }
   // Returns why an open command that this protocol claims has no result yet, or an empty string.
   virtual Bytes explain_delay(const CommandRow& /*command*/) const { return {}; }
   // Returns true if the command can no longer be withdrawn.

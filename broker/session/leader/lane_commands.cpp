@@ -606,8 +606,11 @@ bool LaneCommands::append_step(LaneState& lane, BytesView device, BytesView id, 
   const bool is_withdrawal = state == CommandState::cancelled || state == CommandState::superseded;
   if (is_withdrawal && context_.ask(&CommandDelivery::has_left, lane, *now)) return false;
   const bool has_new_result = !result.empty() && result != now->result;
+  const bool is_at_work = state == CommandState::running ||
+                          (state == CommandState::accepted &&
+                           context_.ask(&CommandDelivery::progresses_while_accepted, *now));
   const bool is_progress = state_of(*now) == state && !has_ended(state) &&
-                           (counts_repeats || (state == CommandState::running && has_new_result));
+                           (counts_repeats || (is_at_work && has_new_result));
   const bool is_result = has_ended(state) && device_may_report(state);
   if (context_.settings.planted == PlantedFault::ignore_late_reply && has_ended(state_of(*now)))
     return false;
