@@ -71,7 +71,8 @@ class RolloutCheck final : public Part {
     MqttClient& client = world_.add_client({.id = id,
                                             .is_persistent = rng_.chance(0.5),
                                             .filters = {"vehicles/" + id + "/commands/+"},
-                                            .wire = world_.wire_quality()});
+                                            .wire = world_.wire_quality(),
+                                            .claims_age = true});
     Unit& unit = units_.emplace_back(Unit{client, number / units_per_stage});
     client.on_message.emplace_back([this, &unit](const mqtt::Publish& message) {
       if (message.topic.starts_with("$firmware/"))
@@ -100,7 +101,9 @@ class RolloutCheck final : public Part {
     const nlohmann::json values{{"speed", unit.is_parked ? 0 : 50},
                                 {"version", is_new ? 2 : 1},
                                 {"crashed", is_new && is_bad_}};
-    unit.client.publish({.topic = "units/" + unit.client.options.id, .payload = values.dump()});
+    unit.client.publish({.topic = "units/" + unit.client.options.id,
+                         .payload = values.dump(),
+                         .made_at = world_.wall()});
   }
 
   // It repeats its present step, since any message can be lost or refused.

@@ -65,12 +65,15 @@ class TripCheck final : public Part {
   void check() override {
     read_at_ = no_event;
     if (!world_.run_for(Millis{2 * hour_ms})) return;
-    const std::size_t expected = complete_reads_ + 2;
-    read();
-    read_at_ = no_event;
-    if (world_.run_until([&] { return complete_reads_ >= expected; }, Millis{minute_ms}) &&
-        complete_reads_ < expected)
-      world_.fail("alerts and trips cannot be read after the faults have ended");
+    // Skipped time is no time for an election, so one can still follow the last fault.
+    for (int attempt = 0; attempt < 3; ++attempt) {
+      const std::size_t expected = complete_reads_ + 2;
+      read();
+      read_at_ = no_event;
+      const auto is_read = [&] { return complete_reads_ >= expected; };
+      if (!world_.run_until(is_read, Millis{minute_ms}) || is_read()) return;
+    }
+    world_.fail("alerts and trips cannot be read after the faults have ended");
   }
 
  private:
