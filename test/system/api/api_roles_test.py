@@ -20,6 +20,8 @@ ROUTES_BY_ROLE = {
         GET /v1/campaigns
         GET /v1/campaigns/{id}
         GET /v1/campaigns/{id}/results
+        GET /v1/firmware
+        GET /v1/firmware-versions
         GET /v1/clients
         GET /v1/clients/{client_id}
         GET /v1/clients/{client_id}/ban
@@ -80,6 +82,8 @@ ROUTES_BY_ROLE = {
         DELETE /v1/commands
         POST /v1/campaigns
         DELETE /v1/campaigns/{id}
+        POST /v1/campaigns/{id}/pause
+        POST /v1/campaigns/{id}/resume
         POST /v1/devices/{device}/commands
         DELETE /v1/devices/{device}/commands/{id}
         POST /v1/devices/{device}/shadow
@@ -148,6 +152,8 @@ ROUTES_BY_ROLE = {
         POST /v1/cluster/upgrade
         POST /v1/config/reload
         DELETE /v1/devices/{device}
+        PUT /v1/firmware/{name}/{version}
+        DELETE /v1/firmware/{name}/{version}
         GET /v1/mappings
         GET /v1/mappings/{name}
         PUT /v1/mappings/{name}

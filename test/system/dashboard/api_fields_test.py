@@ -140,8 +140,6 @@ def fields_of(site, name):
             if schema == "CampaignRequest" and field in OF_A_ROLLOUT:
                 continue
             inner = value.get("$ref", "").rpartition("/")[2]
-            if (schema, field) == ("CampaignRequest", "command"):
-                inner = "CommandRequest"  # The schema is open, because a rollout needs no name.
             yield from collect(inner) if "properties" in schemas.get(inner, {}) else [field]
 
     return set(collect(name)) - AUTOMATIC.get(name, set())

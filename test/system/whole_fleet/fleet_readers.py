@@ -19,14 +19,14 @@ READERS = []
 NOT_READING = {
     "": "naru",
     "naru": "acl bench ca campaign cluster cmd config demo devices drain drill fleet import passwd "
-    "pub retained rule store stream token user alert trip zone mapping context bans",
+    "pub retained rule store stream token user alert trip zone mapping context bans firmware",
     "naru acl": "delete set",
     "naru alert": "ack delete set",
     "naru bans": "add remove",
     "naru bench": "connect fan-in fan-out filters idle mixed offline pairs retained storm",
     "naru ca": "import init issue remove revoke template token",
     "naru ca template": "delete set",
-    "naru campaign": "cancel",
+    "naru campaign": "cancel pause resume",
     "naru clients": "balance forget kick",
     "naru cluster": "backup init restart-lanes restore retire upgrade",
     "naru cmd": "cancel send",
@@ -34,6 +34,7 @@ NOT_READING = {
     "naru context": "delete list set use",
     "naru devices": "erase import-tags",
     "naru drill": "sim",
+    "naru firmware": "add delete rollback rollout",
     "naru lanes": "move",
     "naru mapping": "delete set",
     "naru nodes": "delete",
@@ -265,6 +266,17 @@ def queued_reasons(read, model):
     for device in model.devices.values():
         for command_id in device.queued():
             assert read.get("devices/{}/commands/{}", device.name, command_id).get("queued_reason")
+
+
+@reader
+def firmware(read, model):
+    """The fleet has no firmware, so the latitude stands for a version."""
+    assert read.get("firmware") == {"enabled": False, "files": []}
+    assert read.column("firmware list") == []
+    listed = read.get("firmware-versions?field=lat")["versions"]
+    counts = collections.Counter(device.reported["lat"] for device in model.devices.values())
+    assert {float(each["version"]): each["devices"] for each in listed} == counts
+    assert read.json("firmware versions")["unknown"] >= len(model.devices)
 
 
 @reader
