@@ -64,7 +64,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
   {"SenderCancelled", "What was cancelled of one sender", R"(
     commands!int The number of cancelled commands
     campaigns!int The number of cancelled campaigns
-    left!int The number of commands in ChirpStack's queue, which cannot be cancelled)"},
+    left!int The number of commands that have left the broker, and cannot be cancelled)"},
   {"CommandEvent", "The payload in the stream `commands`", R"(
     device!str The device
     id!str The command's id
@@ -169,7 +169,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
     at!int? The time of that state
     result!any The command's result
     health:RolloutHealth
-    health_reason:str? Why the device is unconfirmed, unhealthy or silent)"},
+    health_reason:str? Why the device has this health, for people)"},
   {"CampaignResults", "A page of a campaign's results", R"(
     results![CampaignResult]
     next!str?)"},
