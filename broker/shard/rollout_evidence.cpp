@@ -5,6 +5,20 @@
 #include "broker/session/leader/lane_parts.hpp"
 
 namespace naru::broker {
+namespace {
+
+const CommandRow* find_successor(const Ledger& ledger, const CommandRow* command) {
+  if (command == nullptr || command->group.empty()) return nullptr;
+  const CommandRow* successor = nullptr;
+  for (const CommandRow* const row : ledger.of(command->device, SIZE_MAX)) {
+    if (row->group == command->group && row->created_at > command->created_at &&
+        state_of(*row) <= CommandState::succeeded)
+      successor = row;
+  }
+  return successor;
+}
+
+}  // namespace
 
 bool is_device_online(ShardCore& core, BytesView device) {
   return core.lanes().parts().clients.find_device(device) != nullptr;
@@ -23,9 +37,10 @@ DeviceOutcome judge_own_device(ShardCore& core, BytesView device, BytesView comm
   const StateSection nothing;
   const ConditionContext context{core.settings().fleet.zones.get(),
                                  lane.devices().find({DeviceRowKind::tags, device})};
-  return judge_device(
-      {command, is_device_online(core, device), stored ? stored->reported : nothing, context}, rule,
-      core.lanes().context().wall);
+  const DeviceEvidence evidence{command, is_device_online(core, device),
+                                stored ? stored->reported : nothing, context,
+                                find_successor(lane.ledger(), command)};
+  return judge_device(evidence, rule, core.lanes().context().wall);
 }
 
 }  // namespace naru::broker

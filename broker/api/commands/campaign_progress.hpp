@@ -33,7 +33,7 @@ inline bool awaits_rollout(const Campaign& campaign) {
   using enum RolloutHealth;
   if (!campaign.rollout) return false;
   const Rollout& rollout = *campaign.rollout;
-  if (rollout.count(offline) + rollout.count(in_progress) != 0) return true;
+  if (rollout.has_waiting_devices()) return true;
   return !campaign.is_stopped() &&
          (rollout.phase != Rollout::Phase::passed || rollout.count(unconfirmed) != 0);
 }

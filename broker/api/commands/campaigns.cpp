@@ -248,6 +248,9 @@ Answer create_campaign(Call call, Campaign campaign, CampaignRequest request) {
                      "the selection has changed since the dry run, and nothing was sent; review it "
                      "again");
   }
+  auto comparing = refuse_undone_rollout(call.control, &request, &*devices);
+  refusal = co_await std::move(comparing);
+  if (refusal) co_return std::move(*refusal);
   if (request.rollout) campaign.rollout = Rollout::begin(*request.rollout, devices->size());
   if (request.is_dry_run)
     co_return reply_to_dry_run(call, std::move(campaign), *devices, std::move(slips));
@@ -443,7 +446,7 @@ Answer list_campaign_results(Call call) {
     if (!outcomes) co_return lane_unreachable();
     std::optional<std::vector<JudgedDevice>> judged;
     if (campaign->rollout) {
-      auto judging = judge_devices(call.control, &*campaign, place, *devices);
+      auto judging = judge_devices(call.control, &*campaign, place, *devices, true);
       judged = co_await std::move(judging);
       if (!judged) co_return lane_unreachable();
     }

@@ -7,6 +7,7 @@
 
 #include "broker/api/call/ask.hpp"
 #include "broker/api/commands/campaign_store.hpp"
+#include "broker/api/commands/queued_reason.hpp"
 #include "broker/shard/rollout_evidence.hpp"
 
 namespace naru::broker {
@@ -23,10 +24,15 @@ Answer answer_judge_call(Control* control, Json call) {
   for (std::uint16_t shard = 0; shard < control->shards(); ++shard) {
     if (by_shard[shard].empty()) continue;
     Question<bool> question = [own = std::move(by_shard[shard]), id = call.at("id").get<Bytes>(),
-                               rule, outcomes](ShardCore& core) {
+                               explains = call.at("explains").get<bool>(), rule,
+                               outcomes](ShardCore& core) {
       for (const auto& [place, device] : own) {
         if (core.tenure(cluster::lane_of(device)) == 0) return false;
-        const DeviceOutcome outcome = judge_own_device(core, device, id, rule);
+        DeviceOutcome outcome = judge_own_device(core, device, id, rule);
+        if (explains && outcome.health == RolloutHealth::in_progress) {
+          const Ledger& ledger = core.lanes().lane(cluster::lane_of(device)).ledger();
+          outcome.reason = find_queued_reason(core, *ledger.find(device, id)).text;
+        }
         (*outcomes)[place] = {static_cast<unsigned>(outcome.health), outcome.reason,
                               outcome.has_acted, is_device_online(core, device)};
       }
@@ -44,10 +50,12 @@ Answer answer_judge_call(Control* control, Json call) {
 awaitable<std::optional<std::vector<JudgedDevice>>> judge_devices(Control* control,
                                                                   const Campaign* campaign,
                                                                   std::uint64_t first,
-                                                                  std::vector<Bytes> devices) {
+                                                                  std::vector<Bytes> devices,
+                                                                  bool explains) {
   const RolloutPlan plan = campaign->rollout ? campaign->rollout->plan : RolloutPlan{};
   const Json call{{"op", "judge"},
                   {"id", campaign->command_id()},
+                  {"explains", explains},
                   {"healthy", plan.healthy},
                   {"report_within_s", plan.report_within_s}};
   auto calling = call_for_devices(control, devices, call, answer_judge_call);

@@ -2,8 +2,8 @@
 //
 // The lane call that judges the devices of a rollout. It needs feature::rollouts.
 //
-//   op       request                               answer
-//   judge    id, healthy, report_within_s, devices outcomes: [health, reason, acted, online] each
+//   judge: id, explains, healthy, report_within_s, devices
+//   answer: outcomes, each [health, reason, acted, online]
 //
 // Coroutines on shard 0.
 #pragma once
@@ -16,12 +16,14 @@ struct JudgedDevice : DeviceOutcome {
   bool is_online = false;
 };
 // In the order of the devices, which begin at the place `first` of the campaign's list. Returns
-// nothing if a lane did not answer. REQUIRES: the campaign outlives the call.
+// nothing if a lane did not answer. With `explains`, a device that is in progress has a reason too.
+// REQUIRES: the campaign outlives the call.
 awaitable<std::optional<std::vector<JudgedDevice>>> judge_devices(Control* control,
                                                                   const Campaign* campaign,
                                                                   std::uint64_t first,
-                                                                  std::vector<Bytes> devices);
-// Returns the devices on which the campaign's command has begun to act.
+                                                                  std::vector<Bytes> devices,
+                                                                  bool explains = false);
+// Returns the devices on which the campaign's command has begun to act, and has no successor.
 awaitable<std::optional<std::vector<Bytes>>> find_reached_devices(Control* control,
                                                                   Campaign campaign);
 // Shuffles the devices, so that a stage is no block of similar ids, and puts online ones first.

@@ -80,6 +80,8 @@ void read_rollout_fields(JsonFields& fields, CampaignRequest& request) {
   plan.report_within_s =
       fields.number("report_within_s", 1, 30 * day_seconds).value_or(plan.report_within_s);
   plan.enough_percent = fields.number("enough_percent", 1, 100).value_or(plan.enough_percent);
+  // A pause would leave the other devices of a rollback on their bad version.
+  if (has("reached_by") && !has("stages")) plan.pause_percent = 100;
   plan.pause_percent = fields.number("pause_percent", 1, 100).value_or(plan.pause_percent);
   if (const Json* const firmware = fields.find("firmware"))
     read_firmware(fields, *firmware, request);

@@ -4,6 +4,8 @@
 // node that leads the record set.
 #include "broker/api/commands/rollout_routes.hpp"
 
+#include <unordered_set>
+
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/control.hpp"
@@ -36,6 +38,15 @@ awaitable<std::optional<HttpResponse>> resolve_firmware(const Call* call, Campai
   co_return std::nullopt;
 }
 
+// A rollback is as unsafe on a moving car as the update was.
+void inherit_guard(CampaignPlan& plan, const CampaignPlan& earlier) {
+  Json command = parse_json(plan.command).value_or(Json::object());
+  const Json from = parse_json(earlier.command).value_or(Json::object());
+  if (command.contains("guard") || !from.contains("guard")) return;
+  command["guard"] = from.at("guard");
+  plan.command = dump(command);
+}
+
 awaitable<std::optional<HttpResponse>> resolve_reached(Control* control, CampaignRequest* request) {
   auto reading = read_campaign(control, request->reached_by);
   std::optional<Campaign> earlier = co_await std::move(reading);
@@ -44,11 +55,13 @@ awaitable<std::optional<HttpResponse>> resolve_reached(Control* control, Campaig
   if (earlier->version == 0) co_return refuse(409, "reached_by: there is no " + title);
   if (earlier->can_be_cancelled() && !request->is_dry_run)
     co_return refuse(409, "the " + title + " can reach further devices; cancel it first");
+  if (request->firmware) inherit_guard(request->plan, earlier->plan);
   auto finding = find_reached_devices(control, std::move(*earlier));
   std::optional<std::vector<Bytes>> devices = co_await std::move(finding);
   if (!devices) co_return not_committed();
   if (devices->empty() && !request->is_dry_run)
-    co_return refuse(409, "the " + title + " has reached no device");
+    co_return refuse(
+        409, "the " + title + " has reached no device, or each has a later command of its group");
   request->devices = std::move(*devices);
   co_return std::nullopt;
 }
@@ -107,6 +120,35 @@ awaitable<std::optional<HttpResponse>> resolve_rollout(const Call* call, Campaig
     refusal = co_await std::move(resolving);
   }
   co_return refusal;
+}
+
+awaitable<std::optional<HttpResponse>> refuse_undone_rollout(Control* control,
+                                                             const CampaignRequest* request,
+                                                             const std::vector<Bytes>* devices) {
+  if (!request->firmware) co_return std::nullopt;
+  auto peeking = peek_campaigns(control);
+  const std::optional<StoredCampaigns> stored = co_await std::move(peeking);
+  if (!stored) co_return not_committed();
+  const std::unordered_set<BytesView> selected(devices->begin(), devices->end());
+  for (const Campaign& earlier : stored->campaigns) {
+    const std::optional<FirmwareImage> image = firmware_of(earlier.plan);
+    if (!earlier.can_be_cancelled() || earlier.id == request->reached_by || !image ||
+        image->name != request->firmware->name || image->version == request->firmware->version)
+      continue;
+    for (std::uint64_t place = earlier.sent; place < earlier.devices;) {
+      auto reading = read_campaign_devices(control, earlier.id, place, campaign_chunk_devices);
+      const std::optional<std::vector<Bytes>> pending = co_await std::move(reading);
+      if (!pending) co_return not_committed();
+      place += pending->size();
+      for (const Bytes& device : *pending) {
+        if (!selected.contains(device)) continue;
+        co_return refuse(409, "the rollout '" + earlier.id + "' has yet to send " + image->version +
+                                  " to '" + device +
+                                  "', which would replace this version; cancel that rollout first");
+      }
+    }
+  }
+  co_return std::nullopt;
 }
 
 // POST /v1/campaigns/ID/pause

@@ -50,6 +50,7 @@ class LaneFirmware final : public DeviceProtocol {
   bool has_left(const LaneState& /*lane*/, const CommandRow& command) const override {
     return command.name == firmware_command && state_of(command) == CommandState::running;
   }
+  Bytes explain_delay(const CommandRow& command) const override;
   void on_command_settled(LaneState& lane, const CommandRow& command, bool has_failed) override;
   void on_tick() override;
 

@@ -9,45 +9,39 @@
 namespace naru::broker {
 namespace {
 
-std::optional<WallMillis> first_step_at(const CommandRow& command, CommandState state) {
-  const auto step = std::ranges::find(command.steps, state, &storage::CommandStep::state);
-  return step == command.steps.end() ? std::nullopt : std::optional{step->at};
+bool has_step(const CommandRow& command, CommandState state) {
+  return std::ranges::count(command.steps, state, &storage::CommandStep::state) != 0;
 }
 
-// A device can report once between its installation and its reply, as after a reboot. A value
-// therefore counts from the start of the installation on. Values from before the reply can still be
-// those of the old version, so they alone do not make a device unhealthy.
+// Only values that were measured after the success count, since the old version goes on reporting
+// during an installation.
 DeviceOutcome judge_reports(const DeviceEvidence& device, const StateCondition& condition,
                             const StateCondition& negation) {
   using enum RolloutHealth;
   const CommandRow& command = *device.command;
   const WallMillis ended_at = command.steps.back().at;
-  const WallMillis begun_at =
-      first_step_at(command, CommandState::running)
-          .value_or(first_step_at(command, CommandState::delivered).value_or(ended_at));
   const auto is_later = [ended_at](const StateLeaf& leaf) { return leaf.at >= ended_at; };
   if (std::ranges::none_of(device.reported.leaves(), is_later))
     return {unconfirmed, "it has not reported since its command succeeded"};
-  Bytes stale;
-  bool has_later = false;
+  bool has_value = condition.fields().paths().empty();
   for (const JsonPath& path : condition.fields().paths()) {
     const std::optional<WallMillis> at = device.reported.time_of(path);
-    if (!at) continue;
-    if (*at < begun_at) stale = path_text(path);
-    if (*at >= ended_at) has_later = true;
+    if (at && *at < ended_at)
+      return {unconfirmed,
+              "it has not reported " + path_text(path) + " since its command succeeded"};
+    has_value = has_value || at.has_value();
   }
-  if (!stale.empty()) return {unconfirmed, "it has not reported " + stale + " since the command"};
   Bytes failure = condition.check(command.device, device.reported, device.context);
   if (failure.empty()) return {healthy};
-  const bool is_false = (has_later || condition.fields().paths().empty()) &&
-                        negation.check(command.device, device.reported, device.context).empty();
+  const bool is_false =
+      has_value && negation.check(command.device, device.reported, device.context).empty();
   return {is_false ? unhealthy : unconfirmed, std::move(failure)};
 }
 
 DeviceOutcome judge_command(const DeviceEvidence& device, const HealthRule& rule) {
   using enum RolloutHealth;
   const CommandRow& command = *device.command;
-  const bool has_run = first_step_at(command, CommandState::running).has_value();
+  const bool has_run = has_step(command, CommandState::running);
   switch (state_of(command)) {
     case CommandState::queued:
     case CommandState::sent:
@@ -59,8 +53,8 @@ DeviceOutcome judge_command(const DeviceEvidence& device, const HealthRule& rule
     case CommandState::rejected: return {ending_of(command).is_by_guard() ? skipped : failed};
     case CommandState::expired:
       // A device that has only accepted its command may have waited for the guard or a pause.
-      if (has_run || (first_step_at(command, CommandState::delivered) &&
-                      !first_step_at(command, CommandState::accepted)))
+      if (has_run || (has_step(command, CommandState::delivered) &&
+                      !has_step(command, CommandState::accepted)))
         return {silent, "its command expired without a result", has_run};
       return {skipped};
     case CommandState::cancelled:
@@ -87,7 +81,10 @@ Result<HealthRule> HealthRule::parse(const Bytes& healthy, WallMillis report_wit
 
 DeviceOutcome judge_device(const DeviceEvidence& device, const HealthRule& rule, WallMillis now) {
   if (device.command == nullptr) return {};
+  if (device.successor != nullptr && state_of(*device.successor) >= CommandState::running)
+    return {RolloutHealth::skipped, "the command " + device.successor->id + " has replaced it"};
   DeviceOutcome outcome = judge_command(device, rule);
+  if (device.successor != nullptr) outcome.has_acted = false;
   if (outcome.health == RolloutHealth::unconfirmed &&
       now > device.command->steps.back().at + rule.report_within)
     outcome.health = RolloutHealth::silent;

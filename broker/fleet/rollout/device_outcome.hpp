@@ -22,7 +22,7 @@ enum class RolloutHealth : std::uint8_t {
   unhealthy,
   silent,  // It was unconfirmed for too long.
   failed,
-  skipped,  // Its command has ended before it acted.
+  skipped,  // Its command has ended before it acted, or a later command has replaced its effect.
 };
 inline constexpr auto rollout_health_names =
     std::to_array<BytesView>({"pending", "offline", "in_progress", "unconfirmed", "healthy",
@@ -39,8 +39,8 @@ struct HealthRule {
 
 struct DeviceOutcome {
   RolloutHealth health = RolloutHealth::pending;
-  Bytes reason{};  // Set if it is unconfirmed, unhealthy or silent.
-  bool has_acted = false;
+  Bytes reason{};          // Set if it is unconfirmed, unhealthy, silent or replaced.
+  bool has_acted = false;  // False again once it has a successor.
 };
 
 struct DeviceEvidence {
@@ -48,6 +48,8 @@ struct DeviceEvidence {
   bool is_online = false;
   const StateSection& reported;
   ConditionContext context{};
+  // The newest later command of the same group that is open or has succeeded, or null.
+  const CommandRow* successor = nullptr;
 };
 
 DeviceOutcome judge_device(const DeviceEvidence& device, const HealthRule& rule, WallMillis now);

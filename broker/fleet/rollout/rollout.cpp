@@ -118,18 +118,21 @@ std::uint64_t Rollout::count(RolloutHealth health) const {
   return sum;
 }
 
+bool Rollout::has_waiting_devices() const { return count(offline) + count(in_progress) != 0; }
+
 void Rollout::take_counts(std::vector<StageCounts> counts) {
   NARU_INVARIANT(counts.size() == open + 1);
   for (std::size_t i = 0; i <= open; ++i) stages[i].counts = std::move(counts[i]);
 }
 
 void Rollout::decide(WallMillis now) {
-  if (phase != Phase::running) return;
+  // After the last stage, a halt still protects the devices that are late.
+  if (is_paused() || (phase == Phase::passed && !has_waiting_devices())) return;
   RolloutStage& stage = stages[open];
   if (stage.opened_at == 0) stage.opened_at = now;
   for (std::size_t i = 0; i <= open; ++i) {
     // The ledger can have erased the commands of a stage that has passed.
-    if (i < open && bad_in(stages[i].counts) == 0) continue;
+    if ((i < open || phase == Phase::passed) && bad_in(stages[i].counts) == 0) continue;
     halt_reason = find_harm(plan, stages[i], i);
     if (halt_reason.empty()) continue;
     pause();
@@ -137,7 +140,7 @@ void Rollout::decide(WallMillis now) {
     is_announced = false;
     return;
   }
-  if (!find_lack(plan, stage).empty()) return;
+  if (phase == Phase::passed || !find_lack(plan, stage).empty()) return;
   if (soaks_since == 0) soaks_since = now;
   if (now < soaks_since + plan.soak_s * 1000 || is_in_doubt(plan, stage)) return;
   soaks_since = 0;

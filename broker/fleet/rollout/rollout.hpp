@@ -92,6 +92,8 @@ struct Rollout {
   bool is_paused() const { return phase == Phase::paused || phase == Phase::halted; }
   std::uint64_t open_end() const { return stages[open].end; }
   std::uint64_t count(RolloutHealth health) const;  // In the open stages.
+  // Returns true if a device has the command, and has not begun to act.
+  bool has_waiting_devices() const;
   std::size_t stage_of(std::uint64_t place) const;
 
   // Takes the present counts of all open stages.

@@ -143,7 +143,7 @@ def test_one_car_cannot_act_as_another(site, start_broker, page, text):
         naru(broker, *shlex.split(line))
     listeners = re.split(r"(?m)^listener ", text)[1:]
     for listener, (_, port) in zip(listeners, broker.listeners, strict=True):
-        if "http_api" in listener:
+        if "protocol http_" in listener:
             continue
         try_impersonation(site, broker, port, listener)
         if "jwt_audience naru" in text:

@@ -121,10 +121,52 @@ def test_the_guard_is_checked_again_before_the_installation(node, cars):
     car.report(speed=50)
     assert car.ask("download")["answer"] == "go"
     assert car.ask("install")["reason"].endswith("speed is 50")
+    assert "speed is 50" in naru(node, "campaign", "results", "r", "--health", "in_progress")
     car.report(speed=0)
     assert car.ask("install")["answer"] == "go"
     assert node.get("/v1/devices/car0/commands/campaign-r")["state"] == "running"
     assert node.api("DELETE", "/v1/devices/car0/commands/campaign-r")[0] == 409
+
+
+def test_a_car_that_never_asks_for_the_file_has_a_reason(node, cars):
+    start(node, cars)
+    cars[0].accept()
+    words = ["campaign", "results", "r", "--health", "in_progress"]
+    assert "$firmware/car0/#" in naru(node, *words)
+    cars[0].ask("download")
+    assert "has an address" in naru(node, *words)
+
+
+def test_a_later_stage_cannot_undo_a_newer_rollout(node, cars):
+    add_file(node, "2.1")
+    start(node, cars)
+    cars[0].update(crashed=True)
+    await_state(node, "paused")
+    body = {"firmware": {"name": "gateway", "version": "2.1"}, "match": "car*"}
+    status, answer = node.api("POST", "/v1/campaigns", body)
+    assert (status, "'r' has yet to send 2.0 to 'car1'" in answer["error"]) == (409, True)
+    roll_out(node, "fix", "2.1", devices=["car0"])
+    naru(node, "campaign", "cancel", "r")
+    assert node.api("POST", "/v1/campaigns", body)[0] == 201
+
+
+def test_a_rollback_keeps_the_guard_and_spares_a_later_fix(node, cars):
+    add_file(node, "2.1")
+    start(node, cars, stages=["100%"], command={"guard": {"condition": "speed = 0"}})
+    for car in cars:
+        car.update()
+    await_state(node, "completed")
+    roll_out(node, "fix", "2.1", devices=["car0"])
+    cars[0].update()
+    assert "campaign-fix has replaced it" in naru(
+        node, "campaign", "results", "r", "--health", "skipped"
+    )
+    back = roll_out(node, "back", "1.0", reached_by="r")
+    assert (back["devices"], back["command"]["guard"]["condition"]) == (2, "speed = 0")
+    cars[1].accept()
+    cars[1].reply("failed")
+    counted = await_rollout(node, "back", lambda each: each["rollout"]["stages"][0]["failed"])
+    assert counted["state"] == "running"
 
 
 def test_an_offline_car_blocks_no_stage_and_is_updated_when_it_returns(node, cars, join):

@@ -70,9 +70,8 @@ Outcome list_versions(ControlClient& broker, bool json, const FirmwareOptions& o
   return print_list_in(counts, "versions", {{"VERSION", "version"}, {"DEVICES", "devices"}}, json);
 }
 
-// `command` has the guard of an earlier rollout, if any.
-CampaignStart firmware_start(const FirmwareOptions& options, const Json& name, Json command,
-                             bool json) {
+CampaignStart firmware_start(const FirmwareOptions& options, const Json& name, bool json) {
+  Json command;
   command["id"] = options.id.empty() ? broker::encode_hex(broker::random_bytes(8)) : options.id;
   if (options.expires_s != 0) command["expires_s"] = options.expires_s;
   if (!options.guard.empty()) command["guard"] = {{"condition", options.guard}};
@@ -88,7 +87,7 @@ Outcome roll_out(ControlClient& broker, bool json, const FirmwareOptions& option
   campaign.is_list = !options.list.empty();
   if (!campaign.is_campaign() && options.pattern.empty())
     return Error{Errc::invalid, "select the devices with --tag, --where, --match or --list"};
-  CampaignStart start = firmware_start(options, options.name, Json::object(), json);
+  CampaignStart start = firmware_start(options, options.name, json);
   start.target = campaign.is_list ? options.list : options.pattern.empty() ? "*" : options.pattern;
   return start_campaign(broker, campaign, start);
 }
@@ -102,10 +101,7 @@ Outcome roll_back(ControlClient& broker, bool json, const FirmwareOptions& optio
   if (name.is_null()) return Error{Errc::invalid, in_quotes(options.earlier) + " has no firmware"};
   if (find_member(*earlier, "firmware.version") == Json(options.version))
     return Error{Errc::invalid, "that rollout sends this version itself; name an earlier one"};
-  Json command = Json::object();
-  if (const Json guard = find_member(*earlier, "command.guard"); !guard.is_null())
-    command["guard"] = guard;
-  CampaignStart start = firmware_start(options, name, std::move(command), json);
+  CampaignStart start = firmware_start(options, name, json);
   start.fields["reached_by"] = options.earlier;
   const std::string state = member_cell(*earlier, "state");
   if (!options.campaign.is_dry_run && state != "completed" && state != "aborted") {

@@ -61,10 +61,16 @@ std::string stages_text(const Json& campaign) {
     table.add(std::move(row));
   }
   std::string text = table.text(Shape::aligned);
+  if (!campaign.at("ended_at").is_null())
+    text += "These are the counts at its end; `naru campaign results --health` has present ones.\n";
   if (rollout.at("reason").is_null()) return text;
   text += member_cell(campaign, "state") + ": " + member_cell(rollout, "reason");
   if (!rollout.at("soak_until").is_null())
     text += "; its soak ends at " + time_cell(rollout, "soak_until");
+  if (member_cell(campaign, "state") == "running" &&
+      rollout.at("stages").at(rollout.at("stage").get<std::size_t>() - 1).at("in_progress") !=
+          Json(0))
+    text += "\n`naru campaign results ID --health in_progress` says what each device waits for.";
   return text + "\n";
 }
 

@@ -78,6 +78,15 @@ TEST_CASE("rollout: a stage whose commands have all ended unused halts") {
   CHECK(rollout.explain() == "the commands of stage 1 have all ended without a result");
 }
 
+TEST_CASE("rollout: after its last stage it halts only while a device can still be spared") {
+  Rollout rollout = Rollout::begin({}, 20);
+  observe_stage(rollout, 0, {{healthy, 15}, {offline, 5}}, 1'000);
+  REQUIRE(rollout.phase == Rollout::Phase::passed);
+  const std::uint64_t late = GENERATE(0U, 5U);
+  observe_stage(rollout, 0, {{healthy, 15 - late}, {unhealthy, 5}, {offline, late}}, 2'000);
+  CHECK(rollout.is_paused() == (late != 0));
+}
+
 TEST_CASE("rollout: its record keeps its bytes") {
   Rollout rollout = three_stages();
   observe_stage(rollout, 0, {{healthy, 20}}, 1'000);
@@ -87,7 +96,7 @@ TEST_CASE("rollout: its record keeps its bytes") {
         "ff0101");
 }
 
-TEST_CASE("rollout: only reports from the installation on decide a device's health") {
+TEST_CASE("rollout: only reports from its success on decide a device's health") {
   using enum CommandState;
   CommandRow command;
   command.steps = {{queued, 10}, {delivered, 20}, {running, 100}, {succeeded, 200}};
@@ -102,7 +111,9 @@ TEST_CASE("rollout: only reports from the installation on decide a device's heal
   CHECK(health_after(R"({"speed":0})", 220, 1'201) == silent);
   CHECK(health_after(R"({"version":1})", 150) == unconfirmed);
   CHECK(health_after(R"({"version":2})", 230) == unconfirmed);
-  CHECK(health_after(R"({"crashed":false})", 190) == healthy);
+  CHECK(health_after(R"({"crashed":false})", 180) == unconfirmed);
+  CHECK(health_after(R"({"crashed":true})", 190) == unconfirmed);
+  CHECK(health_after(R"({"crashed":false})", 240) == healthy);
   CHECK(health_after(R"({"crashed":true})", 300) == unhealthy);
 }
 
