@@ -21,6 +21,7 @@ ARGUMENTS = {
     "cluster retire": "1", "pub": "-t a -m b", "sub": "-t a", "rule test": "-c x -t a -m b",
     "store backup": "/none/x", "cluster backup": "/none/x", "zone set": "x --file zone.json",
     "sinks rewind": "x --to=-1h", "bans add": "user x", "bans remove": "user x",
+    "firmware rollout": "x x --match x",
 }
 
 

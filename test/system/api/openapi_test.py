@@ -17,7 +17,12 @@ BROKER_SETTINGS = with_api()
 ENUM_FIELD = re.compile(
     r"state|event|step|health|protocol|role|kind|access|note|reason|disconnect_reason|dead_letter"
 )
-TEXT_FOR_PEOPLE = {"Bridge.state", "ErasureRemainder.reason", "RuleVerdict.reason"}
+TEXT_FOR_PEOPLE = {
+    "Bridge.state",
+    "ErasureRemainder.reason",
+    "Rollout.reason",
+    "RuleVerdict.reason",
+}
 PARAMETERS_OF_NODES = {"guest", "until", "messages", "changed_at"}
 
 

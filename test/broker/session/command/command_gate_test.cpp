@@ -12,7 +12,7 @@ namespace {
 constexpr StoreMillis expiry = 1'000;
 
 Bytes word_of(const CommandVerdict& decided) {
-  constexpr std::array reasons = {"ready",   "ended",  "clock", "restore",
+  constexpr std::array reasons = {"ready",   "ended",  "clock", "restore", "pause",
                                   "overdue", "sender", "waits", "guard"};
   if (const auto* const end = std::get_if<verdict::End>(&decided)) return Bytes{name(end->state)};
   const auto* const wait = std::get_if<verdict::Wait>(&decided);
@@ -45,6 +45,7 @@ TEST_CASE("The gate decides by the state, the time and the holds", "[command_gat
   CHECK(verdicts(running, {.now = expiry}) == "overdue overdue overdue send send");
   CHECK(verdicts(queued, {expiry, CommandHold::clock}) == "clock clock clock clock clock");
   CHECK(verdicts(sent, {0, CommandHold::restore}) == "restore restore restore restore restore");
+  CHECK(verdicts(queued, {0, CommandHold::pause}) == "pause pause pause pause pause");
   CHECK(verdicts(cancelled) == "ended ended ended ended ended");
   CHECK(verdicts(succeeded) == "ended ended ended ended send");
   CHECK(verdicts(rejected) == "ended ended ended ended send");
