@@ -8,6 +8,7 @@ import os
 import re
 import signal
 import subprocess
+import time
 
 import pytest
 
@@ -92,7 +93,12 @@ class Fleet:
             path = re.sub("{device}|{client_id}", self.cars[0], route)
             path = path.replace("{id}", "c" if "campaigns" in route else "campaign-c")
             path = re.sub("{.*?}", "theft", path.replace("{stream}", "telemetry"))
-            queries = {"/v1/commands": self.sender(), "/v1/unknown-names": "where=lat%3E0"}
+            queries = {
+                "/v1/commands": self.sender(),
+                "/v1/unknown-names": "where=lat%3E0",
+                # Without an end, the car's silence would become a gap during the test.
+                "/v1/devices/{device}/distance": f"to={time.time_ns() // 1_000_000}",
+            }
             yield f"{path}?{queries[route]}" if route in queries else path
 
     def is_complete(self, path, status, body):

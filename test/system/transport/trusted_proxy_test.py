@@ -252,7 +252,8 @@ def test_a_reset_connection_is_not_read_on_a_plain_listener(start_broker):
         early.sendall(connect_packet("reset"))
     broker.send_signal(signal.SIGCONT)
     Client(broker.port).connect("car1")
-    assert (broker.counter("sockets"), broker.counter("packets_in")) == (2, 1)
+    wait_until(lambda: broker.counter("sockets") == 2)  # Another shard can accept the first.
+    assert broker.counter("packets_in") == 1
 
 
 @pytest.fixture
