@@ -106,6 +106,24 @@ def test_a_login_outlasts_its_token_until_the_provider_refuses(open_site, provid
     assert page.evaluate(STORED) is None
 
 
+def test_a_call_after_the_end_of_a_login_is_no_rejection(open_site, provider):
+    tab = open_site(lifetime=1)
+    page = sign_in(tab)
+    expect_signed_in(tab)
+    held = []
+    page.route("**/v1/identity", lambda route: held.append(route))
+    # For a new role, the page reads the identity, and then the OpenAPI document.
+    provider.configure(people={"u-1": {**PEOPLE["u-1"], "naru_role": "viewer"}})
+    wait_until(lambda: page.evaluate(STORED)["role"] == "viewer", 60, "the new role")
+    page.get_by_title("Log out").click()
+    with page.expect_response("**/v1/openapi.json") as late:
+        for route in held:
+            route.fulfill(json={})
+    assert late.value.status == 401
+    page.wait_for_timeout(200)
+    expect(page.get_by_text("This call needs the header")).to_be_hidden()
+
+
 def test_a_login_outlasts_an_outage_of_the_provider(open_site, provider):
     tab = open_site(lifetime=1)
     page = sign_in(tab)

@@ -87,7 +87,9 @@ async function open(url: string, init: RequestInit, accept: string): Promise<Res
   const error = await errorOf(response);
   // Only the provider ends a single sign-on. This node may lack its newest key for some seconds.
   if (response.status === 401 && renewer.value) throw new ApiError(503, error.message);
-  if (response.status === 401 && credential === token.value) rejection.set(error.message);
+  // A call that outlives its login must not replace the reason why that login has ended.
+  const isInUse = credential !== "" && credential === token.value;
+  if (response.status === 401 && isInUse) rejection.set(error.message);
   throw error;
 }
 
