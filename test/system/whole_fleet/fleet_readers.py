@@ -274,8 +274,9 @@ def firmware(read, model):
     assert read.get("firmware") == {"enabled": False, "files": []}
     assert read.column("firmware list") == []
     listed = read.get("firmware-versions?field=lat")["versions"]
-    counts = collections.Counter(device.reported["lat"] for device in model.devices.values())
-    assert {float(each["version"]): each["devices"] for each in listed} == counts
+    # A version is a text, so 34 and 34.0 have a row each.
+    counted = [float(each["version"]) for each in listed for _ in range(each["devices"])]
+    assert sorted(counted) == sorted(device.reported["lat"] for device in model.devices.values())
     assert read.json("firmware versions")["unknown"] >= len(model.devices)
 
 

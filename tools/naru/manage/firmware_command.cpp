@@ -62,8 +62,13 @@ Outcome delete_firmware(ControlClient& broker, bool json, const FirmwareOptions&
 
 Outcome list_versions(ControlClient& broker, bool json, const FirmwareOptions& options) {
   auto counts = broker.get("/v1/firmware-versions?field=" + percent_encode(options.field));
+  if (!counts) return counts.error();
+  if (json) {  // The list alone would hide the devices without a known version.
+    print_answer(*counts, json, "");
+    return ExitCode::done;
+  }
   for (const char* const rest : {"others", "unknown"}) {
-    if (!counts || json || counts->at(rest) == Json(0)) continue;
+    if (counts->at(rest) == Json(0)) continue;
     const Json row{{"version", std::string{"("} + rest + ')'}, {"devices", counts->at(rest)}};
     (*counts)["versions"].push_back(row);
   }
