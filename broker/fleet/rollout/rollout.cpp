@@ -70,8 +70,8 @@ bool is_in_doubt(const RolloutPlan& plan, const RolloutStage& stage) {
 
 std::optional<StageSize> parse_stage_size(BytesView text) {
   if (!text.ends_with('%')) {
-    const auto devices = parse_number<std::uint32_t>(text);
-    return devices.value_or(0) == 0 ? std::nullopt : std::optional{StageSize{*devices, false}};
+    const std::uint32_t devices = parse_number<std::uint32_t>(text).value_or(0);
+    return devices == 0 ? std::nullopt : std::optional{StageSize{devices, false}};
   }
   const double percent = parse_number<double>(text.substr(0, text.size() - 1)).value_or(0);
   if (!(percent >= 0.001 && percent <= 100)) return std::nullopt;
