@@ -30,13 +30,17 @@ REASONS = ("corrected", "wording", "internals")
 LEFT_OUT = ("deploy", "containers", "dashboard", "whole_fleet", "cluster/66_faults_test.py",
             "cluster/replicated_faults_test.py", "compatibility/rolling_upgrade_test.py")
 KAFKA = "test/system/kafka"
-# A release's helpers wait until the format version has risen to the newest one that they know. The
-# only edit of its files puts today's version there: the file, and the text before the number.
 HARNESS = "test/system/harness/cluster_actions.py"
-NEWEST_FORMAT_PLACES = {
-    "0.3.0": [(HARNESS, "def await_format(nodes, version="),
-              ("test/system/compatibility/format_3_fixture.py", '["format_version"] == ')],
-    "0.4.0": [(HARNESS, "LATEST_FORMAT = ")],
+# The only edits of a release's files: the file, a pattern that occurs once, and its replacement.
+# Its helpers wait until the format version has risen to the newest one that they know. And one test
+# expects each route of today to keep its answer, but a distance grows with the clock.
+EDITS = {
+    "0.3.0": [(HARNESS, r"(def await_format\(nodes, version=)\d+", r"\g<1>{newest}"),
+              ("test/system/compatibility/format_3_fixture.py", r'(\["format_version"] == )\d+',
+               r"\g<1>{newest}")],
+    "0.4.0": [(HARNESS, r"(LATEST_FORMAT = )\d+", r"\g<1>{newest}"),
+              ("test/system/cluster/whole_answers_test.py", r"\|clients/\.\*/refusal",
+               r"\g<0>|devices/.*/distance")],
 }
 
 
@@ -95,11 +99,13 @@ def find_faults(outcomes: dict[str, str], excuses: list[Excuse], is_whole: bool)
             yield f"{excuse.test} is excused, and did not run"
 
 
-def use_newest_format(release: str, tree: Path) -> None:
+def apply_edits(release: str, tree: Path) -> None:
     (newest,) = re.findall(r"LATEST_FORMAT = (\d+)", (ROOT / HARNESS).read_text())
-    for file, text in NEWEST_FORMAT_PLACES[release]:
-        before, after = re.split(re.escape(text) + r"\d+", (tree / file).read_text())
-        (tree / file).write_text(before + text + newest + after)
+    for file, pattern, replacement in EDITS[release]:
+        text, count = re.subn(pattern, replacement.format(newest=newest), (tree / file).read_text())
+        if count != 1:
+            sys.exit(f"{file} of {release} has {count} matches of {pattern}")
+        (tree / file).write_text(text)
 
 
 def unpack(release: str) -> Path:
@@ -109,7 +115,7 @@ def unpack(release: str) -> Path:
     (tree / "build" / "release").mkdir(parents=True)
     archive = subprocess.check_output(["git", "archive", COMMITS[release]], cwd=ROOT)
     subprocess.run(["tar", "-x", "-C", tree], input=archive, check=True)
-    use_newest_format(release, tree)
+    apply_edits(release, tree)
     for each in [*(ROOT / "build").iterdir(), ROOT / "build" / "release" / "bin"]:
         if each.name not in ("release", "releases"):
             (tree / each.relative_to(ROOT)).symlink_to(each)
