@@ -54,6 +54,10 @@ class RolloutCheck final : public Part {
       if (server->is_running()) server->api().run_campaigns();
     }
   }
+  // The visits, which also restore the network, end with the rollout.
+  void calm() override {
+    for (Unit& unit : units_) unit.client.set_network(true);
+  }
   bool is_busy() const override { return world_.now() < busy_until_; }
   WallMillis next_event() const override { return visit_at_; }
   std::string unsettled() const override { return visit_at_ == no_event ? "" : " the rollout"; }
