@@ -6,6 +6,7 @@
 
 #include "broker/fleet/firmware/lane_firmware.hpp"
 #include "broker/fleet/lane/device_replies.hpp"
+#include "broker/session/command/command_ending.hpp"
 #include "broker/session/context/planted_fault.hpp"
 #include "broker/session/leader/device_event.hpp"
 #include "broker/session/leader/lane_clients.hpp"
@@ -59,7 +60,7 @@ std::vector<const CommandRow*> without_overdue(std::vector<const CommandRow*> ro
 // Returns true if the command was ended for its device, which may still work on it.
 bool was_withdrawn_from_device(const CommandRow& row) {
   return has_ended(state_of(row)) && !device_may_report(state_of(row)) &&
-         std::ranges::count(row.steps, CommandState::delivered, &storage::CommandStep::state) != 0;
+         has_step(row, CommandState::delivered);
 }
 
 // A device's first report also adds the step `delivered`, in the same record.
@@ -86,9 +87,8 @@ bool LaneJobs::is_job(const CommandRow& row) const {
   const bool is_in_session =
       context_.led(cluster::lane_of(row.device)).find_session(row.session) != nullptr;
   if (row.name.starts_with(command_only_prefix) || is_in_session ||
-      std::ranges::count(row.steps, CommandState::sent, &storage::CommandStep::state) != 0) {
+      has_step(row, CommandState::sent))
     return false;
-  }
   if (row.name.starts_with(job_only_prefix) || state_of(row) != CommandState::queued) return true;
   const Presence* const presence = clients_.find(row.device);
   return presence == nullptr || !presence->takes_commands;
@@ -186,6 +186,10 @@ void LaneJobs::on(const hop::StreamAppend& append, const AwsRequest& request) {
   if (presence != nullptr) reply.connection = presence->connection;
   reply.is_instruction = !is_command;
   replies_.add(request.thing, std::move(reply));
+  // A report that repeats an earlier one changes nothing, but the earlier write can still fail.
+  const bool is_report = is_command || request.kind == AwsRequest::Kind::job_update;
+  if (is_report && unit.empty() && commands_.is_writing(request.thing))
+    unit.follow_earlier(exchange.lane);
   if (unit.empty()) return context_.units.accept(append.reply);
   unit.reply(append.reply);
   unit.submit(true);
@@ -268,13 +272,12 @@ LaneJobs::Outcome LaneJobs::update(Exchange& exchange) {
   const bool was_applied = exchange.is_repeat && state == state_of(*row) &&
                            (details.empty() || details == row->result) &&
                            expected.value_or(version - 1) == version - 1;
-  if (!error && was_applied) {
-    exchange.unit.follow_earlier(exchange.lane);
-  } else if (!error && expected.value_or(version) != version) {
+  const bool is_new = !error && !was_applied;
+  if (is_new && expected.value_or(version) != version) {
     error = {"VersionMismatch", "The execution has version " + std::to_string(version)};
     // A withdrawal raises the version.
     commands_.note_late_result(exchange.lane, *row, state, details, exchange.unit);
-  } else if (!error) {
+  } else if (is_new) {
     error = report(exchange, state, details);
   }
   row = commands_.latest(exchange.lane, exchange.request.thing, exchange.request.name);
@@ -292,10 +295,7 @@ LaneJobs::Outcome LaneJobs::take_command_response(Exchange& exchange) {
   if (row == nullptr) return no_execution(request.name);
   CommandState state{};
   if (auto error = read_execution_status(exchange.message, false, state)) return error;
-  if (exchange.is_repeat && has_ended(state) && state == state_of(*row)) {
-    exchange.unit.follow_earlier(exchange.lane);
-    return std::nullopt;
-  }
+  if (exchange.is_repeat && has_ended(state) && state == state_of(*row)) return std::nullopt;
   JsonObjectWriter members;
   for (const char* const name : {"statusReason", "result"}) {
     const BytesView value = exchange.message.member(name).raw;

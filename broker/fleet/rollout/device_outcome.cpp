@@ -9,10 +9,6 @@
 namespace naru::broker {
 namespace {
 
-bool has_step(const CommandRow& command, CommandState state) {
-  return std::ranges::count(command.steps, state, &storage::CommandStep::state) != 0;
-}
-
 // Only values that were measured after the success count, since the old version goes on reporting
 // during an installation.
 DeviceOutcome judge_reports(const DeviceEvidence& device, const StateCondition& condition,

@@ -1,6 +1,7 @@
 // broker/session/command/command_ending.cpp
 #include "broker/session/command/command_ending.hpp"
 
+#include <algorithm>
 #include <charconv>
 
 #include "broker/text/json/json_object_writer.hpp"
@@ -27,6 +28,10 @@ CommandEnding ending_of(const CommandRow& row) {
       std::from_chars(rest.data(), rest.data() + rest.size(), time).ec == std::errc{})
     return {Kind::late_result, time};
   return {Kind::plain};
+}
+
+bool has_step(const CommandRow& row, CommandState state) {
+  return std::ranges::count(row.steps, state, &storage::CommandStep::state) != 0;
 }
 
 bool was_withdrawn(const CommandRow& row) {

@@ -29,6 +29,8 @@ struct CommandEnding {
 
 CommandEnding ending_of(const CommandRow& row);
 bool was_withdrawn(const CommandRow& row);
+// Returns true if the command is in this state, or has been.
+bool has_step(const CommandRow& row, CommandState state);
 
 // Returns the result as an MQTT client may see it: without the values that a guard has quoted.
 BytesView result_for_clients(const CommandRow& row);
