@@ -22,13 +22,20 @@ std::optional<JsonPath> parse_version_field(BytesView text) {
   return condition->fields().paths()[0];
 }
 
+// The numbers 34 and 34.0 are one version. Another fraction keeps its digits, as in 1.10.
+BytesView without_zero_fraction(BytesView number) {
+  const std::size_t end = number.find_last_not_of('0');
+  return end != BytesView::npos && number[end] == '.' ? number.substr(0, end) : number;
+}
+
 void count_version(const JsonSpan& value, Json& answer) {
   const auto add = [](Json& count) {
     count = count.is_null() ? 1 : count.get<std::uint64_t>() + 1;
   };
   if (value.kind <= JsonSpan::Kind::null) return add(answer["unknown"]);
   Bytes scratch;
-  const Bytes version{value.kind == JsonSpan::Kind::text ? said(value, scratch) : value.raw};
+  const Bytes version{value.kind == JsonSpan::Kind::text ? said(value, scratch)
+                                                         : without_zero_fraction(value.raw)};
   Json& versions = answer["versions"];
   const bool has_room = versions.size() < versions_counted_max || versions.contains(version);
   add(has_room && version.size() <= version_bytes_max ? versions[version] : answer["others"]);

@@ -274,7 +274,7 @@ def firmware(read, model):
     assert read.get("firmware") == {"enabled": False, "files": []}
     assert read.column("firmware list") == []
     listed = read.get("firmware-versions?field=lat")["versions"]
-    # A version is a text, so 34 and 34.0 have a row each.
+    assert len({float(each["version"]) for each in listed}) == len(listed), listed
     counted = [float(each["version"]) for each in listed for _ in range(each["devices"])]
     assert sorted(counted) == sorted(device.reported["lat"] for device in model.devices.values())
     assert read.json("firmware versions")["unknown"] >= len(model.devices)
