@@ -97,14 +97,18 @@ class CarDay {
   }
 
   // Returns by how many metres a trip by the odometer exceeds its readings at most, or 0. Its first
-  // reading can be the last one of the trip before it, and its last one can be during its stop.
+  // reading can be the last one that earlier trips have counted, and its last one can be during its
+  // stop. A trip does not count a reading that arrives after its end.
   double excess_of(std::vector<RecordedTrip> trips) const {
     std::ranges::sort(trips, {}, &RecordedTrip::ended_at);
-    double excess = 0, first = 0;
+    double excess = 0, first = 0, counted = 0;
     for (const RecordedTrip& trip : trips) {
       const double most = driven_at(trip.ended_at + 5 * minute) - first + odometer_step;
       if (trip.is_by_odometer) excess = std::max(excess, trip.metres - most);
-      if (!trip.is_late) first = *std::prev(read_.upper_bound(driven_at(trip.ended_at - minute)));
+      counted += trip.metres;
+      if (trip.is_late) continue;
+      const double read = *std::prev(read_.upper_bound(driven_at(trip.ended_at - minute)));
+      first = counted = std::min(read, counted);
     }
     return excess;
   }

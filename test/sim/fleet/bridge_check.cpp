@@ -161,7 +161,8 @@ void BridgeCheck::on_record(Track& track, std::size_t serial) {
   if (copies > 1) world_.count("repeated bridged reports");
   if (copies > (*track.at_broker)[serial].attempts)
     world_.fail(bridged_name(*track.car, serial) + " is stored more often than it was sent");
-  if (copies == 1 && serial < track.next_serial && !may_be_gone(track, serial))
+  if (copies == 1 && serial < track.next_serial && !may_be_gone(track, serial) &&
+      !world_.may_lose_first_copy(*track.car, serial))
     world_.fail(bridged_name(*track.car, serial) + " is stored after a later one");
   track.next_serial = std::max(track.next_serial, serial + 1);
 }

@@ -35,7 +35,10 @@ class LevelCheck final : public Part {
 
   void check() override {
     for (const auto& client : world_.clients()) client->set_network(false);
-    for (WallMillis passed = 0; passed < silence; passed += silence_step) {
+    // A slow sweep reports a connection whose end a full disk has refused. Skipped time does not
+    // advance that sweep, so its event can come in the last step.
+    for (WallMillis passed = 0; passed < (has_records() ? 2 : 1) * silence;
+         passed += silence_step) {
       if (!world_.run_for(Millis{silence_step}) || !let_run(time_to_clean_up)) return;
     }
     for (Server* const server : world_.servers()) {
@@ -51,18 +54,33 @@ class LevelCheck final : public Part {
     return world_.run_for(time);
   }
 
+  // Returns the name of a stream that has records, or an empty string.
+  static Bytes find_records(Server& server) {
+    Bytes found;
+    for (std::uint16_t number = 0; number < server.node()->shards(); ++number) {
+      server.node()->shard(number).lanes().each_lane([&](const broker::LaneState& lane) {
+        for (const auto& [name, stream] : lane.streams()) {
+          if (stream.records() != 0) found = name;
+        }
+      });
+    }
+    return found;
+  }
+
+  bool has_records() const {
+    return std::ranges::any_of(world_.servers(),
+                               [](Server* server) { return !find_records(*server).empty(); });
+  }
+
   void check_timers(Server& server) {
     std::size_t connections = 0;
     for (std::uint16_t number = 0; number < server.node()->shards(); ++number) {
       broker::ShardCore& shard = server.node()->shard(number);
       connections += shard.front().connections().size();
       if (!shard.lanes().context().dues.empty()) world_.fail(server.name + " still has a timer");
-      shard.lanes().each_lane([&](const broker::LaneState& lane) {
-        for (const auto& [name, stream] : lane.streams()) {
-          if (stream.records() != 0) world_.fail(server.name + " still has records in " + name);
-        }
-      });
     }
+    if (const Bytes stream = find_records(server); !stream.empty())
+      world_.fail(server.name + " still has records in " + stream);
     const std::size_t edges = world_.machines().size() - world_.servers().size();
     if (connections > edges)
       world_.fail(server.name + " still has " + std::to_string(connections) + " connections");

@@ -111,6 +111,7 @@ class RentalCheck final : public Part {
     std::vector<broker::car_days::RecordedTrip> trips;
     for (const ReadRecord& record : reading.records) {
       if (record.key != tracker_id) continue;
+      world_.trace("the tracker has the trip ", record.payload);
       const auto trip = nlohmann::json::parse(record.payload);
       trips.push_back({trip.at("ended_at").get<WallMillis>() - shift_, trip.at("distance_m"),
                        trip.at("distance_source") == "odometer", trip.contains("late")});

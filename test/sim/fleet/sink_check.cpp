@@ -75,6 +75,8 @@ WallMillis SinkCheck::earliest_expiry(const Report& report) const {
   if (losses_.empty()) return no_event;
   const WallMillis by_age = report.first_sent_at + age_limit_;
   if (bytes_limit_ == 0) return by_age;
+  // After a restart, records are ordered by their times, which a wrong clock can show twice.
+  if (world_.has("wrong-clock")) return report.first_sent_at;
   const auto older = static_cast<std::size_t>(
       std::ranges::lower_bound(answered_, report.first_sent_at) - answered_.begin());
   const std::size_t excess = older + bytes_limit_ / world_.servers().size() / record_bytes_max;
@@ -132,7 +134,8 @@ void SinkCheck::check_arrivals(const Car& car) {
                          (counted->second == 1 && std::next(counted) != records.end());
     // The sink may have passed a deleted record, of which a request, a resend or a backup had a
     // copy.
-    if (is_late && !may_be_removed(car, arrival.serial) && arrival.at < earliest_expiry(report))
+    if (is_late && !may_be_removed(car, arrival.serial) && arrival.at < earliest_expiry(report) &&
+        !world_.may_lose_first_copy(car, arrival.serial))
       complain("arrives after a newer one");
   }
 }

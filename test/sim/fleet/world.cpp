@@ -14,7 +14,7 @@ namespace {
 constexpr unsigned idle_steps_of_node = 3, idle_steps_of_cluster = 12;
 constexpr Millis after_skip{60};  // Longer than the time between two sweeps of a shard.
 constexpr Seconds busy_outage_max{60}, busy_max{1'800};
-constexpr Millis settle_max{40 * day_ms};
+constexpr Millis settle_max{70 * day_ms};  // A firmware command can stay open for 60 days.
 constexpr std::size_t failures_max = 5;
 
 }  // namespace

@@ -147,6 +147,12 @@ class World {
   std::string time_text(WallMillis time) const;  // Such as "day 3 14:05:09.120".
   const SimOptions& options() const { return options_; }
 
+  // A full queue on a Pi can drop a report that its car then resends, behind newer ones.
+  bool may_lose_first_copy(const Car& car, std::size_t serial) const {
+    return has("pi-queue-limit") && events.bridged.contains(car.id) &&
+           car.reports()[serial].attempts > 1;
+  }
+
   DataEvents events;
 
  private:

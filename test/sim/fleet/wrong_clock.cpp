@@ -15,6 +15,7 @@ class WrongClock final : public Part {
 
   void step() override {
     if (!server_.is_running()) return;
+    if (is_unsaved() && server_.is_disk_full()) saved_at_ = world_.now() + save_time;
     if (server_.machine.is_clock_synchronized) {
       if (!world_.is_calm() && rng_.chance(0.001)) lose_power();
     } else if (world_.wall() >= ntp_at_) {
@@ -22,7 +23,10 @@ class WrongClock final : public Part {
     }
   }
 
-  bool is_busy() const override { return world_.now() < reboots_at_ && server_.is_running(); }
+  bool is_busy() const override {
+    return (world_.now() < reboots_at_ || (is_unsaved() && !server_.is_disk_full())) &&
+           server_.is_running();
+  }
   WallMillis next_event() const override { return server_.node() != nullptr ? ntp_at_ : no_event; }
 
   void on_start(Server& server) override {
@@ -40,11 +44,21 @@ class WrongClock final : public Part {
     }
   }
 
+  // The machine keeps NTP's time over a stop only if the node has stored it. Otherwise the next
+  // start would take the last run's slow clock for downtime; see clocks.md, "Downtime".
+  void on_stop(Server& server) override {
+    if (&server == &server_ && is_unsaved()) set_back(behind_, world_.wall() + minute_ms);
+  }
+
   void calm() override {
     if (ntp_at_ != no_event) ntp_at_ = world_.wall();
   }
 
  private:
+  static constexpr Seconds save_time{3};
+
+  bool is_unsaved() const { return world_.now() < saved_at_; }
+
   // A machine without a clock battery boots with the time that it last saved, or in 1970.
   void lose_power() {
     const WallMillis downtime = rng_.below(rng_.chance(0.7) ? 2 * day_ms : minute_ms);
@@ -54,23 +68,31 @@ class WrongClock final : public Part {
     must_doubt_ = has_lost_time && storage::read_time(server_.disk).value().wall > 365 * day_ms;
     world_.trace("the clock will be ", behind, " ms behind");
     server_.stop(Server::Stop::power_loss, Millis{downtime});
+    set_back(behind,
+             world_.wall() + downtime + rng_.below(rng_.chance(0.7) ? 12 * hour_ms : minute_ms));
+    syncs_at_boot_ = has_lost_time && rng_.chance(0.4);
+  }
+
+  void set_back(WallMillis behind, WallMillis ntp_at) {
     server_.machine.is_clock_synchronized = false;
     server_.options.clock.wall_ahead = -static_cast<std::int64_t>(behind);
-    ntp_at_ = world_.wall() + downtime + rng_.below(rng_.chance(0.7) ? 12 * hour_ms : minute_ms);
-    syncs_at_boot_ = has_lost_time && rng_.chance(0.4);
+    behind_ = behind;
+    ntp_at_ = ntp_at;
+    saved_at_ = {};
   }
 
   // The node stores within a second that it no longer expects a synchronized clock. While it holds
   // commands, or within that second, the next start cannot tell a slow clock from downtime.
   void reach_ntp() {
     syncs_at_boot_ &= server_.node()->held_commands() == 0 && !server_.is_disk_full();
-    if (syncs_at_boot_ && reboots_at_ == Instant{}) reboots_at_ = world_.now() + Seconds{3};
+    if (syncs_at_boot_ && reboots_at_ == Instant{}) reboots_at_ = world_.now() + save_time;
     if (syncs_at_boot_ && world_.now() < reboots_at_) return;
     world_.trace("NTP sets the clock");
     if (syncs_at_boot_) {
       server_.stop(Server::Stop::power_loss, Millis{rng_.below(minute_ms)});
     } else {
       server_.node()->jump_clocks({}, 0);
+      saved_at_ = world_.now() + save_time;
     }
     server_.machine.is_clock_synchronized = true;
     server_.options.clock.wall_ahead = 0;
@@ -81,10 +103,10 @@ class WrongClock final : public Part {
   World& world_;
   Server& server_;
   Rng rng_;
-  WallMillis ntp_at_ = no_event;
+  WallMillis behind_ = 0, ntp_at_ = no_event;
   bool must_doubt_ = false;     // Set from a power loss until the next start.
   bool syncs_at_boot_ = false;  // The node never sees NTP: the machine's next boot does.
-  Instant reboots_at_;
+  Instant reboots_at_, saved_at_;
   WallMillis first_lead_ = 0;  // Of the true time over store time, at the first start.
 };
 
