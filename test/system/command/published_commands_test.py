@@ -1,6 +1,7 @@
 """Commands that an MQTT client sends by publishing, and what it learns about them."""
 
 import json
+import math
 import subprocess
 
 import pytest
@@ -26,7 +27,7 @@ UNFIT, QUOTA_EXCEEDED, BAD_PAYLOAD = 0x83, 0x97, 0x99
 
 def lifetime_s_of(command):
     """It counts from the receipt of the publish, which precedes created_at by one hop."""
-    return round((command["expires_at"] - command["created_at"]) / 1000, -1)
+    return math.ceil((command["expires_at"] - command["created_at"]) / 1000)
 
 
 @pytest.fixture
