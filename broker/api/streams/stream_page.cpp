@@ -46,6 +46,7 @@ class LaneWalk {
       const BytesView key = at_->key();
       ByteReader offset{key.substr(key.size() - std::min<std::size_t>(key.size(), 8))};
       offset_ = offset.u64();
+      first_found_ = std::min(first_found_, offset_);
       storage::MessageView message;
       if (storage::decode_row(at_->value(), row_) && row_.message &&
           static_cast<StreamNote>(row_.note) != StreamNote::redriven &&
@@ -91,6 +92,8 @@ class LaneWalk {
   cluster::LaneId lane() const { return lane_; }
   std::uint64_t offset() const { return offset_; }
   std::uint64_t next() const { return next_; }
+  // Returns the end of the records that the walk has passed because retention had just taken them.
+  std::uint64_t trimmed_end() const { return std::min(first_found_, next_); }
   const StreamRow& row() const { return row_; }
   Result<void> status() const { return at_ ? at_->status() : Result<void>{}; }
 
@@ -109,7 +112,7 @@ class LaneWalk {
   BytesView key_;
   std::unique_ptr<storage::KvIterator> at_;
   bool standing_ = false;
-  std::uint64_t offset_ = 0;
+  std::uint64_t offset_ = 0, first_found_ = UINT64_MAX;
   StreamRow row_;
   WallMillis received_at_ = 0;
 };
@@ -233,7 +236,9 @@ Page read_page(const storage::KvStore& store, const PageRequest& request) {
                            });
   if (all_settled) merge(walks, request, rows, page);
   for (const auto& walk : walks) {
-    page.next.next[walk->lane()] = walk->next();
+    const cluster::LaneId lane = walk->lane();
+    page.next.next[lane] = walk->next();
+    page.lost += request.spans[lane].gaps.count(request.from.next[lane], walk->trimmed_end());
     if (!walk->finished()) page.more = true;
     if (const auto status = walk->status(); !status) page.failure = status.error();
   }

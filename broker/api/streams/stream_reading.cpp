@@ -245,6 +245,7 @@ awaitable<Page> await_page(Control* control, StreamWish wish, StreamState state,
       request.spans = state.spans;
       auto reading = ask_page(control, &wish, request);
       page = co_await std::move(reading);
+      lost += page.lost;  // Retention can be faster than the read that follows ask_state().
       request.from = page.next;
       if (!page.records.empty() || page.failure) break;
     }
@@ -277,6 +278,7 @@ Page put_together(const PageRequest& request, const std::vector<LaneReplies::Par
       page.next.next[lane] = std::max(cursor->next[lane], request.from.next[lane]);
     }
     page.more = page.more || body.at("more").get<bool>();
+    if (part.lanes.any()) page.lost += body.value("lost", std::uint64_t{0});
     Line& line = lines.emplace_back();
     for (const Json& record : body.at("records")) {
       PlacedRecord placed{record.at("received_at"), record.at("lane"), record.at("offset"),

@@ -98,6 +98,28 @@ TEST_CASE("Pages of any size hold every record once", "[http]") {
   for (unsigned i = 0; i < 60; ++i) CHECK(seen[i] == std::to_string(i));
 }
 
+TEST_CASE("Records that are trimmed just before a read count as lost, once", "[http]") {
+  const std::uint64_t trimmed = GENERATE(0u, 2u, 3u);
+  Stream stream;
+  stream.append(1, "earlier", 5);
+  for (int i = 0; i < 3; ++i) stream.append(2, "later", 10);
+  storage::Batch trim;
+  trim.erase_range(Family::stream, storage::stream_key(2, "s", 0),
+                   storage::stream_key(2, "s", trimmed + 1));
+  REQUIRE(stream.store.commit(trim, storage::Durability::synced).has_value());
+  PageRequest request = stream.request(1);
+  std::uint64_t read = 0, lost = 0;
+  for (bool more = true; more;) {
+    const Page page = read_page(stream.store, request);
+    read += page.records.size();
+    lost += page.lost;
+    request.from = page.next;
+    more = page.more;
+  }
+  CHECK(lost == trimmed);
+  CHECK(read == 4 - trimmed);
+}
+
 TEST_CASE("A page ends before it is too large, but never empty", "[http]") {
   Stream stream;
   const Bytes large(page_bytes_max * 2 / 3, 'x');

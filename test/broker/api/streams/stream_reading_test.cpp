@@ -82,6 +82,13 @@ TEST_CASE("A page omits the records of a lane that has changed its leader", "[ht
   CHECK(page.records.size() == 2);
 }
 
+TEST_CASE("A page counts the records that another node has found lost", "[http][cluster]") {
+  const PageRequest request{"s", {}, {}, 0, 10};
+  LaneReplies::Part part = Node{3, {10, 20}}.answer(request.from, 10);
+  part.body.insert(1, R"("lost":4,)");
+  CHECK(put_together(request, {part}).lost == 4);
+}
+
 TEST_CASE("A node that is behind does not move a cursor back", "[http][cluster]") {
   PageRequest request{"s", {}, {}, 0, 10};
   request.from.next[3] = 7;
