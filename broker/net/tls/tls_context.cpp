@@ -41,6 +41,15 @@ bool load_directory(SSL_CTX* context, const std::string& path) {
   return SSL_CTX_load_verify_dir(context, path.c_str()) == 1;
 }
 
+// If certfile has no chain, OpenSSL would build and verify one from the trusted CAs in every
+// handshake. This builds the same chain once.
+void complete_chain(SSL_CTX* context) {
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(context, &chain);
+  if (chain == nullptr) SSL_CTX_build_cert_chain(context, SSL_BUILD_CHAIN_FLAG_IGNORE_ERROR);
+  ERR_clear_error();
+}
+
 // Nobody is there to type it.
 int no_passphrase(char*, int, int, void*) { return -1; }
 
@@ -96,8 +105,10 @@ bool TlsContext::set_up(const TlsSettings& settings, std::vector<TlsFault>& faul
   load_revoked(settings, faults);
   set_ciphers(settings, faults);
   share_tickets(settings);
-  if (faults.empty()) terms_ = terms_of(context_, settings);
-  return faults.empty();
+  if (!faults.empty()) return false;
+  terms_ = terms_of(context_, settings);
+  complete_chain(context_);  // After terms_of(), which takes the chain for a part of certfile.
+  return true;
 }
 
 // A client goes on with its session on every node that has the same secret and trusts the same:

@@ -77,6 +77,15 @@ def test_there_and_back(start_broker, fleet, version, tls, unique):
         client.disconnect()
 
 
+@pytest.mark.parametrize(("trusts_issuer", "certificates"), [(False, 1), (True, 2)])
+def test_a_missing_chain_is_taken_from_cafile(start_broker, fleet, trusts_issuer, certificates):
+    broker = start_broker(fleet.listener(f"cafile {fleet.authority.crt}" if trusts_issuer else ""))
+    shown = subprocess.run(
+        ["openssl", "s_client", "-showcerts", "-connect", f"127.0.0.1:{broker.port}"],
+        stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=30, check=False).stdout
+    assert shown.count("BEGIN CERTIFICATE") == certificates, shown
+
+
 def test_large_messages_and_many_small_ones(start_broker, fleet, unique):
     broker = start_broker(fleet.listener())
     client = dial_tls(broker, fleet.authority.context())
