@@ -52,6 +52,7 @@ void BridgeCheck::on_publish(const mqtt::Publish& publish) {
   const Car& car = *sent.track->car;
   Report& report = (*sent.track->at_broker)[sent.serial];
   world_.trace("the bridge sends ", car.id, "'s report ", sent.serial);
+  world_.events.bridge_sends.emplace_back(&car, sent.serial);
   if (report.attempts++ == 0) report.first_sent_at = world_.wall();
   if (++link_.copies[{car.id, sent.serial}] > car.reports()[sent.serial].attempts)
     world_.fail(bridged_name(car, sent.serial) + " is repeated on one connection");

@@ -51,7 +51,9 @@ class ReportSearch {
 }  // namespace
 
 ErasedData::ErasedData(const World& world, WallMillis its_asked_at)
-    : erasure(world.events.erasures.back()), asked_at(its_asked_at) {
+    : erasure(world.events.erasures.back()),
+      asked_at(its_asked_at),
+      seen_sends(world.events.bridge_sends.size()) {
   const DataEvents& events = world.events;
   const broker::StreamConfig& stream = *std::ranges::find(
       world.servers().front()->streams, telemetry_stream, &broker::StreamConfig::name);
@@ -66,7 +68,7 @@ ErasedData::ErasedData(const World& world, WallMillis its_asked_at)
         report.measured_at >= erasure.from ||
         (report.first_sent_at >= erasure.from && report.answered_at <= erasure.to);
     if (is_settled && is_covered) serials.insert(serial);
-    if (events.bridged.contains(car.id)) bridged_attempts[serial] = report.attempts;
+    serials_end = serial + 1;
     const bool may_have_expired =
         stream.retention_bytes != 0 ||
         report.first_sent_at + static_cast<WallMillis>(stream.retention.count()) <= world.wall();
@@ -76,11 +78,12 @@ ErasedData::ErasedData(const World& world, WallMillis its_asked_at)
 }
 
 void ErasedData::forget_resent(const DataEvents& events) {
-  std::erase_if(bridged_attempts, [&](const auto& each) {
-    if (events.at_broker(*erasure.car, each.first).attempts == each.second) return false;
-    serials.erase(each.first);
-    return may_have_late_upload = true;
-  });
+  for (; seen_sends < events.bridge_sends.size(); ++seen_sends) {
+    const auto [car, serial] = events.bridge_sends[seen_sends];
+    if (car != erasure.car || serial >= serials_end) continue;
+    serials.erase(serial);
+    may_have_late_upload = true;
+  }
 }
 
 bool ErasedData::is_in_force(const World& world) const {

@@ -32,7 +32,8 @@ struct ErasedData {
   DataEvents::Erasure erasure;
   WallMillis asked_at = 0;
   std::set<std::size_t> serials;  // Of the reports that nothing may return any more.
-  std::map<std::size_t, std::uint16_t> bridged_attempts;  // By serial, at the erasure.
+  std::size_t serials_end = 0;    // Later reports were measured after the range or the erasure.
+  std::size_t seen_sends = 0;     // Of DataEvents::bridge_sends.
   // Of late reports whose values are dated by their receipt, and whose records can have expired.
   std::set<std::size_t> undatable;
   // Set if a report from the range, or from before it, can have arrived after the erasure. The

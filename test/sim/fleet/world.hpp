@@ -57,6 +57,7 @@ struct DataEvents {
   // By car behind a bridge and by serial: the bridge's attempts, and the answer of the fleet's
   // broker. A report that the Pi has acknowledged and then dropped keeps Answer::none.
   std::map<Bytes, std::vector<Report>> bridged;
+  std::vector<std::pair<const Car*, std::size_t>> bridge_sends;  // Each attempt, with its serial.
 
   // Returns a report as the fleet's broker has received and answered it. Checkers of that broker
   // must use this, because a bridged car's own Report has the earlier answer of its Pi.
