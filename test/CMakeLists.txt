@@ -111,6 +111,10 @@ add_executable(naru_relay bench/relay.cpp)
 add_executable(naru_fleet_load bench/fleet_load.cpp)
 target_link_libraries(naru_fleet_load PRIVATE storage_base OpenSSL::SSL)
 
+# The cars of bench/reconnects.py.
+add_executable(naru_reconnect_load bench/reconnect_load.cpp)
+target_link_libraries(naru_reconnect_load PRIVATE tools_naru_client)
+
 # What bench/counts.py preloads into the nodes.
 add_library(naru_call_counter MODULE EXCLUDE_FROM_ALL bench/call_counter.cpp)
 set_target_properties(naru_call_counter PROPERTIES PREFIX ""

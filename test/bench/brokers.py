@@ -107,6 +107,8 @@ class Brokers:
         if row.tls:
             crt, key, _ = self.certificate()
             lines += [f"certfile {crt}", f"keyfile {key}"]
+        if row.client_certificates:
+            lines += [f"cafile {self.certificate()[2]}", "require_certificate true"]
         return [*lines, "allow_anonymous true"]
 
     def _relay(self, port, row):

@@ -51,6 +51,7 @@ class Row:
     relay_runs: dict = None   # What it does instead, when the row is compared with another one.
     narud_lines: tuple = ()   # Of its configuration.
     tls: bool = False
+    client_certificates: bool = False
     connections: int = 1100   # At once, for the limit of open files.
 
 
