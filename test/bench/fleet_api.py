@@ -14,7 +14,8 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system" / "harness"))
 
-from command_devices import UNLOCK, take_commands
+from command_devices import UNLOCK, reply, take_commands
+from fleet_load import ask, connect_cars, raise_file_limit
 from http_api import client_of, with_api
 from narud_server import DEFAULT_SECTIONS, Server, naru_binary, wait_until
 from raw_mqtt import V5, Client, Kind, connect_packet, keep
@@ -79,8 +80,9 @@ def telemetry(node, rate):
 
 
 @contextlib.contextmanager
-def command_timer(nodes):
-    """Yields a function that sends a command and returns the milliseconds until its PUBACK."""
+def command_timer(nodes, awaits_result=False):
+    """Yields a function that sends a command and returns the milliseconds until its PUBACK, or
+    until the HTTP response that says `succeeded`."""
     api = client_of(nodes[0], "commander")
     with contextlib.ExitStack() as stack:
         connection = stack.enter_context(contextlib.closing(api.connection()))
@@ -95,9 +97,16 @@ def command_timer(nodes):
             api.send(connection, "POST", f"/v1/devices/{car.client_id}/commands", UNLOCK)
             car.take()
 
+        def round_trip(car):
+            api.send(connection, "POST", f"/v1/devices/{car.client_id}/commands?wait=30", UNLOCK)
+            reply(car, car.take(), "succeeded")
+            assert api.receive(connection).expect(201)["state"] == "succeeded"
+
         turns = itertools.cycle(cars)
 
         def time_command():
+            if awaits_result:
+                return milliseconds_of(round_trip, next(turns))
             milliseconds = milliseconds_of(command, next(turns))
             api.receive(connection).expect(201)
             return milliseconds
@@ -105,8 +114,8 @@ def command_timer(nodes):
         yield time_command
 
 
-def command_latencies(nodes, count):
-    with command_timer(nodes) as time_command:
+def command_latencies(nodes, count, awaits_result=False):
+    with command_timer(nodes, awaits_result) as time_command:
         times = []
         for _ in range(count):
             times.append(time_command())
@@ -123,6 +132,24 @@ def measure_latency(small):
     row(f"Request to PUBACK, beside {rate:,} messages a second; the nodes use {load:.0%} of a core",
         f"p99 {statistics.quantiles(times, n=100)[98]:.1f} ms, "
         f"median {statistics.median(times):.1f} ms", "p99 20 ms")
+
+
+def measure_round_trip(small):
+    count, cars, rate = (100, 200, 200) if small else (600, 18_000, 2_000)
+
+    def measure(nodes, when):
+        times = command_latencies(nodes, count, awaits_result=True)
+        row(f"Request to `succeeded`, {when}", f"median {statistics.median(times):.1f} ms, "
+            f"p99 {statistics.quantiles(times, n=100)[98]:.1f} ms", "none")
+
+    raise_file_limit()
+    with three_api_nodes() as nodes, connect_cars(nodes, cars) as load:
+        ask(load, cars, 0, 12)
+        measure(nodes, "idle")
+        ask(load, "start", rate, 12)
+        time.sleep(2)
+        measure(nodes, f"while {cars:,} cars send {rate:,} reports a second")
+        ask(load, "stop")
 
 
 def reconnect_all(node, count, options):
@@ -165,4 +192,4 @@ def measure_pi(small):
 
 if __name__ == "__main__":
     run_parts(__doc__, {"fleet": measure_fleet, "latency": measure_latency,
-                        "storm": measure_storm, "pi": measure_pi})
+                        "round-trip": measure_round_trip, "storm": measure_storm, "pi": measure_pi})
