@@ -56,7 +56,7 @@ Figures = collections.namedtuple("Figures", "rate cpu disk p50 p99 memory cluste
 
 def add_set_option(parser):
     parser.add_argument("--set", action="append", default=[], metavar="LINE",
-                        help="add a line to the top of narud's configuration")
+                        help="add a line to the top of narud's configuration, or to its cluster")
 
 
 def settings_of(lines):
@@ -67,6 +67,10 @@ def settings_of(lines):
 
 @contextlib.contextmanager
 def start_three(settings, sections=RULES):
+    lines = settings.splitlines()
+    of_cluster = [line for line in lines if line.startswith("cluster_")]
+    settings = "\n".join(line for line in lines if line not in of_cluster)
+    sections = "\n".join([*of_cluster, sections])
     with contextlib.closing(ReplicatedCluster(3, settings, sections)) as cluster:
         await_settled(cluster.start().nodes)
         yield cluster.nodes
@@ -140,7 +144,7 @@ def measure(setup, options):
     cars = min(options.cars, 200) if setup == "pi" else options.cars
     # A persistent session would cost NATS a consumer for each car.
     sessions = "clean" if setup == "nats" else "persistent"
-    counts = {rate: (rate or 10_000) * options.seconds for rate in RATES[setup]}
+    counts = {rate: (rate or 10_000) * options.seconds for rate in options.rates or RATES[setup]}
     fields = 2 if setup in STATE_FIELDS else options.fields
     state_fields = STATE_FIELDS.get(setup) or options.state_fields or fields
     figures = {}
@@ -194,6 +198,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--only", nargs="+", choices=RATES, default=RATES, help="set-ups")
     parser.add_argument("--cars", type=int, default=18_000, help="at most 200 with `pi`")
+    parser.add_argument("--rates", nargs="+", type=int, help="messages a second; 0 for saturated")
     parser.add_argument("--fields", type=int, default=12, help="of each message")
     parser.add_argument("--state-fields", type=int, help="of each car's first message")
     parser.add_argument("--seconds", type=int, default=10,
