@@ -129,4 +129,10 @@ naru_library(app/node COLD PCH shard UNITS 5 USES build_name)
 naru_library(app COLD PCH shard UNITS 2 EXCEPT main.cpp USES CLI11::CLI11 build_name)
 
 add_executable(narud app/main.cpp)
+if(NARU_PROFILE STREQUAL use)
+  find_library(MIMALLOC_LIBRARY mimalloc REQUIRED)
+  # The first malloc() serves all libraries. With LTO, the linker would drop it as not needed.
+  target_link_libraries(narud PRIVATE
+                        -Wl,--push-state,--no-as-needed ${MIMALLOC_LIBRARY} -Wl,--pop-state)
+endif()
 target_link_libraries(narud PRIVATE broker_app)

@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
 # deploy/release.sh: builds the files of a release into build/dist, with SHA256SUMS.
 #
-#   deploy/release.sh [--tag vVERSION] [--output DIRECTORY] [TARGET...]
+#   deploy/release.sh [--tag vVERSION] [--optimize] [--output DIRECTORY] [TARGET...]
 #
 #   archive-ARCH  an archive for any Linux; ARCH is amd64, arm64 or armhf
 #   deb-ARCH      the package for the Debian release of this machine
 #   agent         the package of the device agent
 #   chart         the Helm chart
 #   --tag         fail unless the tag names the version of this source
+#   --optimize    make this machine's programs with deploy/optimize.sh, and test them first
 #   --version     print that version, and build nothing
 #   --output      another directory than build/dist
 #
@@ -25,10 +26,11 @@ die() {
   exit 2
 }
 
-targets=()
+targets=() native_build=build/release
 while [ $# -gt 0 ]; do
   case $1 in
     --tag) [ "${2:-}" = "v$version" ] || die "the tag is '${2:-}', but the source is v$version"; shift ;;
+    --optimize) native_build=build/optimized ;;
     --version) echo "$version"; exit 0 ;;
     --output) dist=$(realpath -m "${2:?--output needs a directory}"); shift ;;
     --help | -h) sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//p}' "${BASH_SOURCE[0]}"; exit 0 ;;
@@ -52,12 +54,19 @@ source deploy/build_tools.sh
 # shellcheck source=deploy/packages.sh
 source deploy/packages.sh
 
+programs=(narud naru naru_drill naru_launcher naru_package_files)
+
+optimize_and_test() {
+  deploy/optimize.sh "${programs[@]}"
+  NARUD=$root/$native_build/bin/narud NARU=$root/$native_build/bin/naru \
+    test/run.sh --only build-release,system,raft-node,whole-fleet
+}
+
 build_archive() {
-  local programs=(narud naru naru_drill naru_launcher naru_package_files)
   if [ "$1" = "$native" ]; then
-    [ -f build/release/build.ninja ] || cmake --preset release -Wno-dev
-    cmake --build --preset release --parallel "$(build_jobs)" --target "${programs[@]}"
-    deploy/archive/build.py "$1" build/release "$dist"
+    [ -f $native_build/build.ninja ] || cmake --preset release -Wno-dev
+    cmake --build $native_build --parallel "$(build_jobs)" --target "${programs[@]}"
+    deploy/archive/build.py "$1" $native_build "$dist"
   else
     deploy/pi/build.sh "$1" "${programs[@]}"
     deploy/archive/build.py "$1" "build/pi/$1" "$dist" --sysroot "build/pi/$1-sysroot"
@@ -69,8 +78,8 @@ build_deb() {
   local name=naru_$version-1 packages=build/pi/$1/packages release
   release=$(sed -n 's/^VERSION_ID="\(.*\)"/\1/p' /etc/os-release)
   if [ "$1" = "$native" ]; then
-    packages=build/release/packages
-    deploy/deb/build.sh
+    packages=$native_build/packages
+    deploy/deb/build.sh --build $native_build
   else
     deploy/pi/build.sh "$1"
   fi
@@ -85,6 +94,7 @@ build_chart() {
 mkdir -p "$dist" $LOGS
 install_debian_packages deploy/packages.txt deploy/archive/packages.txt
 [[ ${targets[*]} != *archive-* ]] || deploy/site/build.sh
+[[ $native_build = build/release || ${targets[*]} != *-$native* ]] || optimize_and_test
 for target in "${targets[@]}"; do
   echo "== $target"
   case $target in

@@ -35,6 +35,24 @@ function(optimize_less target)
   target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O1>)
 endfunction()
 
+set(NARU_PROFILE "" CACHE STRING "generate or use: the two builds of deploy/optimize.sh")
+
+# For code on the path of a message. Link-time optimization of the rest would only take longer.
+function(optimize_by_profile target)
+  if(NARU_PROFILE STREQUAL generate)
+    target_compile_options(${target} PRIVATE -fprofile-generate -fprofile-update=prefer-atomic)
+    target_link_options(${target} INTERFACE -fprofile-generate)
+  elseif(NARU_PROFILE STREQUAL use)
+    # Without partial training, g++ would optimize for size whatever the training has not run.
+    target_compile_options(${target} PRIVATE -flto -fprofile-use -fprofile-partial-training
+                                             -fprofile-correction -Wno-missing-profile)
+    # g++ 12 sees an overrun where a small_vector copies from its own buffer.
+    target_link_options(${target} INTERFACE -flto=auto -Wno-stringop-overread)
+  elseif(NARU_PROFILE)
+    message(FATAL_ERROR "NARU_PROFILE must be generate, use or empty")
+  endif()
+endfunction()
+
 # precompiled_header(NAME HEADER...): the standard headers and these. Built only if it is used.
 function(precompiled_header name)
   file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/empty.cpp CONTENT "")
@@ -165,5 +183,6 @@ function(naru_library folder)
     compile_cold(${name} ${LIB_PCH})
   else()
     target_precompile_headers(${name} REUSE_FROM pch_${LIB_PCH})
+    optimize_by_profile(${name})
   endif()
 endfunction()

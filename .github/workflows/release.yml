@@ -20,9 +20,9 @@ jobs:
       - run: apt-get upgrade -y  # The archive bundles this system's libraries.
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: deploy/release.sh --tag "$GITHUB_REF_NAME" deb-${{ matrix.architecture }}
-      - run: deploy/release.sh archive-${{ matrix.architecture }}
-        if: matrix.debian == 12
+      - run: >-
+          deploy/release.sh --tag "$GITHUB_REF_NAME" --optimize deb-${{ matrix.architecture }}
+          ${{ matrix.debian == 12 && format('archive-{0}', matrix.architecture) || '' }}
       - uses: actions/upload-artifact@v4
         with:
           name: dist-${{ matrix.debian }}-${{ matrix.architecture }}

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # deploy/deb/build.sh: builds the Debian package of narud and naru.
 #
-#   deploy/deb/build.sh [--lint] [DIRECTORY]
+#   deploy/deb/build.sh [--lint] [--build BUILD] [DIRECTORY]
 #
 #   DIRECTORY  where the .deb goes (by default build/release/packages)
+#   --build    package this configured build directory, and not build/release
 #   --lint     lintian looks at it; its errors and warnings are the end
 #
 # It uses the release build and makes it where it is missing. Needs dpkg-dev and file.
@@ -11,21 +12,22 @@ set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 source "$root/deploy/build_jobs.sh"
 build=$root/build/release
-lint=0 out=$build/packages
+lint=0 out=
 while [ $# -gt 0 ]; do
   case $1 in
     --lint) lint=1 ;;
+    --build) build=$(realpath -e "${2:?--build needs a directory}"); shift ;;
     --help | -h) sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//p}' "${BASH_SOURCE[0]}"; exit 0 ;;
     -*) echo "build.sh: there is no option $1; see --help" >&2; exit 2 ;;
     *) out=$1 ;;
   esac
   shift
 done
-case $out in /*) ;; *) out=$PWD/$out ;; esac
+case $out in '') out=$build/packages ;; /*) ;; *) out=$PWD/$out ;; esac
 
 cd "$root"
 [ -f "$build/build.ninja" ] || cmake --preset release
-cmake --build --preset release --parallel "$(build_jobs)" \
+cmake --build "$build" --parallel "$(build_jobs)" \
   --target narud naru naru_drill naru_package_files
 mkdir -p "$out"
 umask 022

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "broker/app/store/cgroup_memory.hpp"
+#include "broker/app/store/free_memory.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -46,7 +47,7 @@ void bound_free_memory(std::uint64_t limit) {
 }  // namespace
 
 MemoryWatch::MemoryWatch(std::uint64_t limit)
-    : MemoryWatch(limit, {used_memory, [] { ::malloc_trim(0); }}) {
+    : MemoryWatch(limit, {used_memory, release_free_memory}) {
   bound_free_memory(limit_);
 }
 

@@ -1,9 +1,9 @@
 // broker/app/store/space_keeper.cpp
 #include "broker/app/store/space_keeper.hpp"
 
-#include <malloc.h>
 #include <algorithm>
 
+#include "broker/app/store/free_memory.hpp"
 #include "storage/base/log.hpp"
 #include "storage/tables/deleted_records.hpp"
 
@@ -93,7 +93,7 @@ Result<void> SpaceKeeper::empty_logs(bool is_short) {
     if (step && cost < std::min(burst, store_.stats().free_bytes / 2))
       step = store_.compact(family, {}, {}, &job_.is_cancelled);
   }
-  ::malloc_trim(0);
+  release_free_memory();
   return step;
 }
 
