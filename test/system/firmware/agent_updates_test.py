@@ -68,10 +68,10 @@ class Car(Agent):
     def set_installer(self, *lines):
         self.write("install", "\n".join(["#!/bin/sh", RECORD, *lines, ""]))
 
-    def hold_version(self, from_call=1):
+    def hold_version(self, from_call=1, program="version"):
         """From that call on, the version program waits for the file `go`."""
         hold = f'[ "$(wc -l < calls)" -lt {from_call} ] || {{ touch held; {AWAIT_GO}; }}'
-        self.write("version", f"#!/bin/sh\necho >> calls\n{hold}\ncat running\n")
+        self.write(program, f"#!/bin/sh\necho >> calls\n{hold}\ncat running\n")
 
     def is_held(self):
         return (self.directory / "held").exists()
@@ -459,13 +459,18 @@ def test_a_permission_that_has_stalled_in_the_link_starts_no_installation(car):
         car.hold_version(from_call=2)  # The calls precede the hash, and the request to install.
         car.site.downloads.downlink.set()
         wait_until(car.is_held, WAIT, "the verified file")
+        # The agent asks only once it has the PUBACKs of its replies, so the downlink stalls later.
         car.unlock()
-        car.unlock()  # The agent now has the PUBACK of its last progress reply.
-        link.downlink.clear()
+        link.uplink.clear()
         car.write("go", "")
+        unanswered = "does not answer the request to install"
+        car.await_log(unanswered)
+        link.downlink.clear()
+        link.uplink.set()
         car.await_state("running")
         car.control("pause")
-        car.await_log("does not answer the request to install")
+        before = car.log().count(unanswered)
+        wait_until(lambda: car.log().count(unanswered) > before, WAIT, "the request's timeout")
         link.downlink.set()
         car.await_log("waits to install: the rollout is paused")
         assert car.runs() == []
@@ -522,8 +527,10 @@ def test_a_result_survives_kills_before_and_after_its_reply_is_queued(car):
         link.cut()
     assert car.command()["state"] == "running"
     (car.directory / "go").unlink()
-    car.hold_version(from_call=3)  # It is for the reading that follows the reply's PUBACK.
-    car.restart()
+    # The third call is for the reading that follows the reply's PUBACK. A call by the killed agent
+    # can still be starting, and must not count.
+    car.hold_version(from_call=3, program="counted")
+    car.restart(firmware_version="counted")
     car.assert_installed_once()
     wait_until(car.is_held, WAIT, "the third call")
     car.close()
