@@ -81,6 +81,7 @@ bool BridgeCheck::on_received(BytesView bytes, Server& server) {
     const auto [track, serial] = sent.mapped();
     if (mqtt::is_failure(ack.reason)) {
       world_.trace(bridged_name(*track->car, serial), " is refused: ", mqtt::name(ack.reason));
+      world_.events.bridge_refusals.emplace(track->car->id, serial);
       world_.note_harm(server, bridged_name(*track->car, serial) + " is refused");
       continue;
     }

@@ -58,6 +58,7 @@ struct DataEvents {
   // broker. A report that the Pi has acknowledged and then dropped keeps Answer::none.
   std::map<Bytes, std::vector<Report>> bridged;
   std::vector<std::pair<const Car*, std::size_t>> bridge_sends;  // Each attempt, with its serial.
+  std::set<std::pair<Bytes, std::size_t>> bridge_refusals;       // By the car's id.
 
   // Returns a report as the fleet's broker has received and answered it. Checkers of that broker
   // must use this, because a bridged car's own Report has the earlier answer of its Pi.
@@ -148,8 +149,10 @@ class World {
   std::string time_text(WallMillis time) const;  // Such as "day 3 14:05:09.120".
   const SimOptions& options() const { return options_; }
 
-  // A full queue on a Pi can drop a report that its car then resends, behind newer ones.
+  // A report can arrive behind newer ones if its first copy is lost: a full queue on a Pi drops it
+  // and the car resends it, or the centre refuses it and the bridge resends it (bridges.md).
   bool may_lose_first_copy(const Car& car, std::size_t serial) const {
+    if (events.bridge_refusals.contains({car.id, serial})) return true;
     return has("pi-queue-limit") && events.bridged.contains(car.id) &&
            car.reports()[serial].attempts > 1;
   }
