@@ -47,10 +47,14 @@ class Mosquitto:
 
     def save(self):
         """Writes mosquitto.db now."""
-        before = self.database.stat().st_mtime_ns if self.database.exists() else 0
+        self.database.unlink(missing_ok=True)  # Two saves can have the same modification time.
         self.process.send_signal(signal.SIGUSR1)
-        wait_until(lambda: self.database.exists() and
-                   self.database.stat().st_mtime_ns != before, 10.0, "mosquitto.db")
+        wait_until(self.database.exists, 10.0, "mosquitto.db")
+        # mosquitto clears its flag only after it has renamed the file, and so would miss a signal
+        # that comes at once. It has cleared the flag when it serves a connection again.
+        with socket.create_connection(("127.0.0.1", self.port), timeout=10) as connection:
+            connection.shutdown(socket.SHUT_WR)
+            assert connection.recv(1) == b""
         return self.database
 
     def stop(self):
