@@ -79,10 +79,28 @@ def telemetry(node, rate):
         fleet.wait()
 
 
+def time_until_puback(api, connection, car):
+    def command():
+        api.send(connection, "POST", f"/v1/devices/{car.client_id}/commands", UNLOCK)
+        car.take()
+
+    milliseconds = milliseconds_of(command)
+    api.receive(connection).expect(201)
+    return milliseconds
+
+
+def time_until_succeeded(api, connection, car):
+    def round_trip():
+        api.send(connection, "POST", f"/v1/devices/{car.client_id}/commands?wait=30", UNLOCK)
+        reply(car, car.take(), "succeeded")
+        assert api.receive(connection).expect(201)["state"] == "succeeded"
+
+    return milliseconds_of(round_trip)
+
+
 @contextlib.contextmanager
-def command_timer(nodes, awaits_result=False):
-    """Yields a function that sends a command and returns the milliseconds until its PUBACK, or
-    until the HTTP response that says `succeeded`."""
+def command_timer(nodes, step=time_until_puback):
+    """Yields a function that runs the step with the next car, and returns its milliseconds."""
     api = client_of(nodes[0], "commander")
     with contextlib.ExitStack() as stack:
         connection = stack.enter_context(contextlib.closing(api.connection()))
@@ -92,30 +110,12 @@ def command_timer(nodes, awaits_result=False):
             car.client_id = f"probe{number}"
             car.connect(car.client_id, keep_alive=0, **keep(V5))  # The cars send no PINGREQ.
             take_commands(car)
-
-        def command(car):
-            api.send(connection, "POST", f"/v1/devices/{car.client_id}/commands", UNLOCK)
-            car.take()
-
-        def round_trip(car):
-            api.send(connection, "POST", f"/v1/devices/{car.client_id}/commands?wait=30", UNLOCK)
-            reply(car, car.take(), "succeeded")
-            assert api.receive(connection).expect(201)["state"] == "succeeded"
-
         turns = itertools.cycle(cars)
-
-        def time_command():
-            if awaits_result:
-                return milliseconds_of(round_trip, next(turns))
-            milliseconds = milliseconds_of(command, next(turns))
-            api.receive(connection).expect(201)
-            return milliseconds
-
-        yield time_command
+        yield lambda: step(api, connection, next(turns))
 
 
-def command_latencies(nodes, count, awaits_result=False):
-    with command_timer(nodes, awaits_result) as time_command:
+def command_latencies(nodes, count, step=time_until_puback):
+    with command_timer(nodes, step) as time_command:
         times = []
         for _ in range(count):
             times.append(time_command())
@@ -138,7 +138,7 @@ def measure_round_trip(small):
     count, cars, rate = (100, 200, 200) if small else (600, 18_000, 2_000)
 
     def measure(nodes, when):
-        times = command_latencies(nodes, count, awaits_result=True)
+        times = command_latencies(nodes, count, time_until_succeeded)
         row(f"Request to `succeeded`, {when}", f"median {statistics.median(times):.1f} ms, "
             f"p99 {statistics.quantiles(times, n=100)[98]:.1f} ms", "none")
 

@@ -15,11 +15,10 @@ import statistics
 import subprocess
 import tempfile
 import time
-import types
 from subprocess import PIPE
 
 import brokers
-from narud_server import Server, narud_binary
+from narud_server import cpu_seconds_of, narud_binary
 from raw_mqtt import V311, Client
 from scenarios import Row
 
@@ -55,19 +54,18 @@ def measure(broker, all_brokers, certificate, cars):
     """Returns the figures of the table's columns."""
     with all_brokers.running(broker, LISTENER) as (port, process, _):
         brokers.wait_for_port(port, process)
-        node = types.SimpleNamespace(process=process)
         command = ["taskset", "-c", "1", LOAD, str(cars), str(port), *certificate]
         with connect_probe(port, all_brokers.authority.context(certificate)) as probe, \
                 subprocess.Popen(command, stdin=PIPE, stdout=PIPE, text=True) as load, \
                 contextlib.ExitStack() as stack:
             stack.callback(load.kill)
             assert load.stdout.readline() == "ready\n"
-            begun, cpu = time.monotonic(), Server.cpu_seconds(node)
+            begun, cpu = time.monotonic(), cpu_seconds_of(process.pid)
             print(file=load.stdin, flush=True)
             latencies = publish_until(probe, lambda: select.select([load.stdout], [], [], 0)[0])
             return (time.monotonic() - begun, int(load.stdout.readline()),
-                    (Server.cpu_seconds(node) - cpu) * 1e6 / cars, statistics.median(latencies),
-                    statistics.quantiles(latencies, n=100)[98])
+                    (cpu_seconds_of(process.pid) - cpu) * 1e6 / cars,
+                    statistics.median(latencies), statistics.quantiles(latencies, n=100)[98])
 
 
 def main():

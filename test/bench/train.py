@@ -7,7 +7,7 @@ profile when it stops. The compiler optimizes all other code as it would without
 import argparse
 
 import main_job
-from fleet_api import command_latencies, three_api_nodes
+from fleet_api import command_latencies, three_api_nodes, time_until_succeeded
 from fleet_load import raise_file_limit
 from replication import bench
 
@@ -30,7 +30,7 @@ def main():
     for setup in "one", "three":
         main_job.measure(setup, options)
     with three_api_nodes() as nodes:
-        command_latencies(nodes, 500, awaits_result=True)
+        command_latencies(nodes, 500, time_until_succeeded)
     for shards in 1, 2:
         with main_job.start("no-rules", [f"shards {shards}"]) as (node,):
             for load in LIVE_LOADS:

@@ -73,6 +73,11 @@ def slow_acl(directory):
     return f"acl_file {file}"
 
 
+def cpu_seconds_of(pid):
+    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
 def wait_until(condition, deadline=10.0, what="the condition"):
     """Polls until condition() is true and returns its value; the only waiting there is."""
     deadline = max(deadline, MIN_WAIT_SECONDS)
@@ -325,9 +330,7 @@ class Server:
         return int(lines[0].split()[1])
 
     def cpu_seconds(self):
-        stat = pathlib.Path(f"/proc/{self.process.pid}/stat").read_text()
-        fields = stat.rsplit(")", 1)[1].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+        return cpu_seconds_of(self.process.pid)
 
     def open_files(self):
         return len(os.listdir(f"/proc/{self.process.pid}/fd"))
