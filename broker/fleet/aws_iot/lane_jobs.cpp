@@ -186,13 +186,7 @@ void LaneJobs::on(const hop::StreamAppend& append, const AwsRequest& request) {
   if (presence != nullptr) reply.connection = presence->connection;
   reply.is_instruction = !is_command;
   replies_.add(request.thing, std::move(reply));
-  // A report that repeats an earlier one changes nothing, but the earlier write can still fail.
-  const bool is_report = is_command || request.kind == AwsRequest::Kind::job_update;
-  if (is_report && unit.empty() && commands_.is_writing(request.thing))
-    unit.follow_earlier(exchange.lane);
-  if (unit.empty()) return context_.units.accept(append.reply);
-  unit.reply(append.reply);
-  unit.submit(true);
+  commands_.finish_report(request.thing, append.reply, unit);
 }
 
 LaneJobs::Outcome LaneJobs::serve(Exchange& exchange) {

@@ -297,12 +297,7 @@ bool LaneMappings::serve(const hop::StreamAppend& append) {
     commands_.append_step(lane, append.key, id, outcome->state,
                           fits ? BytesView{outcome->result} : BytesView{}, unit);
   }
-  if (unit.empty()) {
-    context_.units.accept(append.reply);
-  } else {
-    unit.reply(append.reply);
-    unit.submit(true);
-  }
+  commands_.finish_report(append.key, append.reply, unit);
   return true;
 }
 

@@ -730,12 +730,18 @@ void LaneCommands::on(const hop::CommandAcked& acked) {
 }
 
 // What has the newest step of a command on its way to the disk; nullptr: nothing has.
-PendingUnit* LaneCommands::pending_step(BytesView device, BytesView id) {
-  if (!latest_.of(device).contains(name_in(device, id))) return nullptr;
+PendingUnit* LaneCommands::pending_step(BytesView device) {
+  if (!is_writing(device)) return nullptr;
   return context_.units.newest_with([&](const Record& record) {
     const CommandRow* const row = command_of(record);
-    return row != nullptr && row->device == device && row->id == id;
+    return row != nullptr && row->device == device;
   });
+}
+
+void LaneCommands::finish_report(BytesView device, const ReplyTo& reply, UnitDraft& unit) {
+  unit.reply(reply);
+  if (unit.empty()) return unit.join(pending_step(device));
+  unit.submit(true);
 }
 
 void LaneCommands::on(hop::CommandReply& reply) {
@@ -750,9 +756,7 @@ void LaneCommands::on(hop::CommandReply& reply) {
   append_step(lane, reply.device, reply.id, reply.state, reply.result, unit);
   if (const CommandRow* const row = latest(lane, reply.device, reply.id))
     note_late_result(lane, *row, reply.state, reply.result, unit);
-  unit.reply(reply.reply);
-  if (unit.empty()) return unit.join(pending_step(reply.device, reply.id));
-  unit.submit(true);
+  finish_report(reply.device, reply.reply, unit);
 }
 
 void LaneCommands::on(const hop::UnreadableReply& reply) {

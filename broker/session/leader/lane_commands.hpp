@@ -112,6 +112,9 @@ class LaneCommands {
   // it already has is a further step, even if the result is the same.
   bool append_step(LaneState& lane, BytesView device, BytesView id, storage::CommandState state,
                    BytesView result, UnitDraft& unit, bool counts_repeats = false);
+  // Submits the unit of a message that can hold a result, and acknowledges the message after it. A
+  // repeated result leaves the unit empty, and then fails if the write of the first one fails.
+  void finish_report(BytesView device, const ReplyTo& reply, UnitDraft& unit);
   // A withdrawal is final, but can come too late for a command that was sent. Records the device's
   // outcome as the result of such a command, and does nothing for any other.
   void note_late_result(LaneState& lane, const storage::CommandRow& row,
@@ -150,7 +153,8 @@ class LaneCommands {
   // Returns the session whose queue has the command, or null.
   static Session* session_of(LaneState& lane, const storage::CommandRow& row);
   void withdraw(LaneState& lane, Session& session, const storage::CommandRow& row);
-  PendingUnit* pending_step(BytesView device, BytesView id);
+  // Returns the newest uncommitted unit with a command of the device, or null.
+  PendingUnit* pending_step(BytesView device);
 
   LaneContext& context_;
   LaneParts& parts_;

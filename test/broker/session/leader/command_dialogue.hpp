@@ -24,9 +24,9 @@ inline constexpr BytesView device = "car1";
 inline constexpr BytesView commands = "vehicles/car1/commands/+";
 inline constexpr BytesView succeeded = R"({"state":"succeeded"})";
 
-inline Bytes subscribe_packet() {
+inline Bytes subscribe_packet(BytesView filter = commands) {
   mqtt::SubscribeEntry entry;
-  entry.filter = commands;
+  entry.filter = filter;
   entry.qos = Qos::at_least_once;
   Bytes raw, bytes;
   mqtt::append_entry(raw, entry);
