@@ -14,10 +14,12 @@
 
 namespace naru {
 
-template <class Key, class Value>
+// The default table has room for 29 entries from the first on. Pass std::map where very many owners
+// have a single entry.
+template <class Key, class Value, class Table = boost::unordered_flat_map<Key, Value>>
 class LazyMap {
  public:
-  using Map = boost::unordered_flat_map<Key, Value>;
+  using Map = Table;
   using iterator = typename Map::iterator;
 
   bool empty() const { return size() == 0; }

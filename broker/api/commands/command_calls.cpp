@@ -42,14 +42,10 @@ LaneVisitor selector(Bytes pattern, const Bytes& condition_text) {
 
 LaneVisitor counter(Bytes id) {
   return [id = std::move(id)](ShardCore& /*core*/, LaneState& lane, Json& answer) {
-    const auto add = [](Json& total, std::uint64_t more) {
-      total = total.get<std::uint64_t>() + more;
-    };
-    Json& counts = answer["counts"];
-    lane.ledger().each_with_id(id, [&](const CommandRow& row) {
-      add(counts[static_cast<std::size_t>(state_of(row))], 1);
-    });
-    add(answer["scanned"], lane.ledger().devices());
+    Json& totals = answer["counts"];
+    const Ledger::StateCounts counts = lane.ledger().campaign_counts(id);
+    for (std::size_t state = 0; state < counts.size(); ++state)
+      totals[state] = totals[state].get<std::uint64_t>() + counts[state];
   };
 }
 
@@ -92,8 +88,10 @@ bool read_commands(const ShardBatch& batch, ShardCore& core, Json& outcomes) {
         CommandHolds::find_pause(core.lanes().lane(lane), *row).value_or(PauseRow{}).is_paused !=
             (batch.action == CommandBatch::Action::pause))
       return false;
+    const bool has_result =
+        batch.action != CommandBatch::Action::send && row->result.size() <= outcome_result_bytes;
     outcomes[place] = {static_cast<unsigned>(state_of(*row)), row->steps.back().at,
-                       row->result.size() <= outcome_result_bytes ? row->result : Bytes{}};
+                       has_result ? row->result : Bytes{}};
   }
   return true;
 }

@@ -27,10 +27,11 @@ awaitable<std::optional<std::vector<Bytes>>> select_devices(Control* control, By
 
 struct CommandCounts {
   std::vector<std::uint64_t> by_state = std::vector<std::uint64_t>(command_state_count);
-  std::uint64_t scanned = 0;  // A measure of what the count has cost.
+  // The devices that nodes with an earlier release have visited. A ledger now keeps the counts.
+  std::uint64_t scanned = 0;
   LaneGaps gaps{};
 };
-// Counts the commands with this id of all devices.
+// Counts the commands with this id of all devices. REQUIRES: is_campaign_command(id).
 awaitable<CommandCounts> count_commands(Control* control, Bytes id);
 
 struct CommandBatch {
@@ -46,7 +47,7 @@ struct CommandBatch {
 struct CommandOutcome {
   CommandState state = CommandState::queued;
   WallMillis at = 0;
-  Bytes result;  // JSON; empty if there is none, or if it exceeds 1 KiB.
+  Bytes result;  // JSON; empty if there is none, if it exceeds 1 KiB, or after `send`.
 };
 // In the order of the devices; empty where a device has no such command.
 using CommandOutcomes = std::vector<std::optional<CommandOutcome>>;

@@ -13,8 +13,6 @@
 namespace naru::broker {
 
 inline constexpr const char* campaign_kind = "@campaign";
-inline constexpr std::size_t command_state_count =
-    static_cast<std::size_t>(CommandState::superseded) + 1;
 
 struct CampaignPlan {
   Bytes command;         // JSON.

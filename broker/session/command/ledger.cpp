@@ -8,7 +8,7 @@
 namespace naru::broker {
 
 namespace {
-constexpr std::array<std::string_view, 11> state_names = {
+constexpr std::array<std::string_view, command_state_count> state_names = {
     "queued", "sent",     "delivered", "accepted",  "running",   "succeeded",
     "failed", "rejected", "expired",   "cancelled", "superseded"};
 }  // namespace
@@ -55,73 +55,122 @@ std::size_t memory_of(const CommandRow& row) {
          row.payload.size() + row.result.size() + row.steps.size() * sizeof(storage::CommandStep);
 }
 
-Ledger::Usage Ledger::usage_of(BytesView device) const {
-  const auto found = devices_.find(device);
-  return found == devices_.end() ? Usage{} : Usage{found->second.open.size(), found->second.bytes};
+void Ledger::Totals::add(const CommandRow& row) {
+  ++rows;
+  usage.bytes += memory_of(row);
+  if (has_ended(state_of(row))) return;
+  ++usage.open;
+  newest_open_at = std::max(newest_open_at, row.created_at);
 }
+
+void Ledger::Totals::remove(const CommandRow& row) {
+  --rows;
+  usage.bytes -= memory_of(row);
+  if (!has_ended(state_of(row)) && --usage.open == 0) newest_open_at = 0;
+}
+
+Ledger::Totals Ledger::totals_of(BytesView device) const {
+  if (const auto stored = totals_.find(device); stored != totals_.end()) return stored->second;
+  Totals totals;
+  const auto only = rows_.lower_bound(Place{device, false, {}});
+  if (only != rows_.end() && only->device == device) totals.add(*only);
+  return totals;
+}
+
+void Ledger::store_totals(BytesView device, const Totals& totals) {
+  const auto stored = totals_.find(device);
+  if (stored == totals_.end()) {
+    if (totals.rows > 1) totals_.emplace(device, totals);
+  } else if (totals.rows > 1) {
+    stored->second = totals;
+  } else {
+    totals_.erase(stored);
+  }
+}
+
+void Ledger::count(const CommandRow& row, Totals& totals) {
+  totals.add(row);
+  bytes_ += memory_of(row);
+  if (!has_ended(state_of(row))) ++open_;
+  if (is_campaign_command(row.id)) ++campaigns_[row.id][static_cast<std::size_t>(state_of(row))];
+}
+
+void Ledger::uncount(const CommandRow& row, Totals& totals) {
+  totals.remove(row);
+  bytes_ -= memory_of(row);
+  if (!has_ended(state_of(row))) --open_;
+  if (!is_campaign_command(row.id)) return;
+  const auto counts = campaigns_.find(row.id);
+  --counts->second[static_cast<std::size_t>(state_of(row))];
+  if (counts->second == StateCounts{}) campaigns_.erase(counts);
+}
+
+Ledger::StateCounts Ledger::campaign_counts(BytesView id) const {
+  const auto found = campaigns_.find(id);
+  return found == campaigns_.end() ? StateCounts{} : found->second;
+}
+
+Ledger::Usage Ledger::usage_of(BytesView device) const { return totals_of(device).usage; }
 
 WallMillis Ledger::newest_open_at(BytesView device) const {
-  const auto found = devices_.find(device);
-  return found == devices_.end() || found->second.open.empty() ? 0 : found->second.newest_open_at;
+  return totals_of(device).newest_open_at;
 }
 
+// A changed row keeps its address.
 void Ledger::put(const CommandRow& row) {
   if (row.steps.empty()) return;
-  const CommandRow* const old = find(row.device, row.id);
-  const std::size_t freed = old != nullptr ? memory_of(*old) : 0, taken = memory_of(row);
-  Device& device = devices_[row.device];
-  device.bytes = device.bytes - freed + taken;
-  bytes_ = bytes_ - freed + taken;
-  if (has_ended(state_of(row))) {
-    ended_ += device.ended.insert_or_assign(row.id, row).second ? 1u : 0u;
-    open_ -= device.open.erase(row.id);
+  Totals totals = totals_of(row.device);
+  const auto old = totals.rows == 0 ? rows_.end() : locate(row.device, row.id);
+  if (old == rows_.end()) {
+    rows_.insert(row);
   } else {
-    device.newest_open_at =
-        std::max(device.open.empty() ? 0 : device.newest_open_at, row.created_at);
-    open_ += device.open.insert_or_assign(row.id, row).second ? 1u : 0u;
-    ended_ -= device.ended.erase(row.id);
+    uncount(*old, totals);
+    const auto next = std::next(old);
+    auto node = rows_.extract(old);
+    node.value() = row;
+    rows_.insert(next, std::move(node));
   }
+  count(row, totals);
+  store_totals(row.device, totals);
 }
 
 void Ledger::erase(BytesView device, BytesView id) {
-  const auto found = devices_.find(device);
-  if (found == devices_.end()) return;
-  const Bytes key{id};
-  Device& commands = found->second;
-  if (const CommandRow* const row = find(device, id)) {
-    commands.bytes -= memory_of(*row);
-    bytes_ -= memory_of(*row);
-  }
-  open_ -= commands.open.erase(key);
-  ended_ -= commands.ended.erase(key);
-  if (commands.open.empty() && commands.ended.empty()) devices_.erase(found);
+  const auto found = locate(device, id);
+  if (found == rows_.end()) return;
+  Totals totals = totals_of(device);
+  uncount(*found, totals);
+  store_totals(device, totals);
+  rows_.erase(found);
+}
+
+Ledger::Rows::const_iterator Ledger::locate(BytesView device, BytesView id) const {
+  const auto near = rows_.lower_bound(Place{device, false, id});
+  if (near == rows_.end() || near->device != device) return rows_.end();
+  return near->id == id ? near : rows_.find(Place{device, true, id});
 }
 
 const CommandRow* Ledger::find(BytesView device, BytesView id) const {
-  const auto found = devices_.find(device);
-  if (found == devices_.end()) return nullptr;
-  for (const Commands* commands : {&found->second.open, &found->second.ended}) {
-    if (const auto row = commands->find(id); row != commands->end()) return &row->second;
-  }
-  return nullptr;
+  const auto found = locate(device, id);
+  return found == rows_.end() ? nullptr : &*found;
 }
 
 std::vector<const CommandRow*> Ledger::open_of(BytesView device) const { return of(device, 0); }
 
 std::vector<const CommandRow*> Ledger::of(BytesView device, std::size_t ended_max) const {
   std::vector<const CommandRow*> rows;
-  const auto found = devices_.find(device);
-  if (found == devices_.end()) return rows;
+  const auto add_rows = [&](bool is_ended) {
+    for (auto at = rows_.lower_bound(Place{device, is_ended, {}});
+         at != rows_.end() && at->device == device && has_ended(state_of(*at)) == is_ended; ++at)
+      rows.push_back(&*at);
+  };
   const auto age = [](const CommandRow* row) { return std::tie(row->created_at, row->id); };
-  if (ended_max != 0) {
-    for (const auto& [id, row] : found->second.ended) rows.push_back(&row);
-  }
+  if (ended_max != 0) add_rows(true);
   if (rows.size() > ended_max) {
     const auto last = rows.begin() + static_cast<std::ptrdiff_t>(ended_max);
     std::ranges::nth_element(rows, last, std::greater{}, age);
     rows.erase(last, rows.end());
   }
-  for (const auto& [id, row] : found->second.open) rows.push_back(&row);
+  add_rows(false);
   std::ranges::sort(rows, {}, age);
   return rows;
 }

@@ -12,7 +12,10 @@
 //   rejected by its guard -> the same
 #pragma once
 
+#include <array>
+#include <compare>
 #include <map>
+#include <set>
 #include <vector>
 
 #include "broker/mqtt/routing/filter_index.hpp"
@@ -22,6 +25,9 @@ namespace naru::broker {
 
 using storage::CommandRow;
 using storage::CommandState;
+
+inline constexpr std::size_t command_state_count =
+    static_cast<std::size_t>(CommandState::superseded) + 1;
 
 std::string_view name(CommandState state);
 // Nothing when there is no state of that name.
@@ -50,7 +56,7 @@ std::size_t memory_of(const CommandRow& row);
 
 class Ledger {
  public:
-  using Commands = std::map<Bytes, CommandRow, std::less<>>;  // By id.
+  using StateCounts = std::array<std::uint64_t, command_state_count>;
 
   void put(const CommandRow& row);
   void erase(BytesView device, BytesView id);
@@ -67,39 +73,57 @@ class Ledger {
   // Returns a time at or after the creation of all open commands of the device, or 0.
   WallMillis newest_open_at(BytesView device) const;
   std::size_t bytes() const { return bytes_; }
-  std::size_t devices() const { return devices_.size(); }
   std::size_t open() const { return open_; }
-  std::size_t ended() const { return ended_; }
-  // Visits the command with this id of each device that has one.
-  template <class Visitor>
-  void each_with_id(BytesView id, Visitor&& visit) const {
-    for (const auto& [device, commands] : devices_) {
-      for (const Commands* const part : {&commands.open, &commands.ended}) {
-        if (const auto row = part->find(id); row != part->end()) visit(row->second);
-      }
-    }
-  }
+  std::size_t ended() const { return rows_.size() - open_; }
+  // Returns how many commands with this id are in each state. REQUIRES: is_campaign_command(id).
+  StateCounts campaign_counts(BytesView id) const;
+  // Visits the commands device by device, and the open ones of a device first.
   template <class Visitor>
   void each(Visitor&& visit) const {
-    for (const auto& [device, commands] : devices_) {
-      for (const auto& [id, row] : commands.open) visit(row);
-      for (const auto& [id, row] : commands.ended) visit(row);
-    }
+    for (const CommandRow& row : rows_) visit(row);
   }
 
  private:
-  // Apart, so that the work for a connecting device does not grow with its history.
-  struct Device {
-    Commands open;
-    Commands ended;
+  // The ended commands of a device follow its open ones, so that the work for a connecting device
+  // does not grow with its history.
+  struct Place {
+    Place(BytesView device_id, bool ended, BytesView command_id)
+        : device(device_id), is_ended(ended), id(command_id) {}
+    Place(const CommandRow& row)  // NOLINT(google-explicit-constructor): ByPlace takes both.
+        : Place(row.device, has_ended(state_of(row)), row.id) {}
+    auto operator<=>(const Place&) const = default;
+
+    BytesView device;
+    bool is_ended;
+    BytesView id;
+  };
+  struct ByPlace {
+    using is_transparent = void;
+    bool operator()(const Place& a, const Place& b) const { return a < b; }
+  };
+  using Rows = std::set<CommandRow, ByPlace>;
+  // Of the commands of one device.
+  struct Totals {
+    void add(const CommandRow& row);
+    void remove(const CommandRow& row);
+
+    std::size_t rows = 0;
+    Usage usage;
     WallMillis newest_open_at = 0;
-    std::size_t bytes = 0;  // The sum of memory_of() over both.
   };
 
-  std::map<Bytes, Device, std::less<>> devices_;
+  Rows::const_iterator locate(BytesView device, BytesView id) const;
+  Totals totals_of(BytesView device) const;
+  void store_totals(BytesView device, const Totals& totals);
+  void count(const CommandRow& row, Totals& totals);
+  void uncount(const CommandRow& row, Totals& totals);
+
+  Rows rows_;
+  // Only of devices that have several commands. A campaign gives most devices their only one.
+  std::map<Bytes, Totals, std::less<>> totals_;
+  std::map<Bytes, StateCounts, std::less<>> campaigns_;  // By command id.
   std::size_t open_ = 0;
-  std::size_t ended_ = 0;
-  std::size_t bytes_ = 0;  // The sum over all devices.
+  std::size_t bytes_ = 0;  // The sum of memory_of() over all rows.
 };
 
 }  // namespace naru::broker

@@ -7,6 +7,7 @@
 // Bounded by: the limits the leader enforces at append.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <variant>
 #include <vector>
@@ -75,9 +76,10 @@ struct Session {
   // Later requests wait in SessionWork::filter_hops.
   bool filters_in_flight = false;
   Lazy<SessionWork> work;
-  LazyMap<std::uint64_t, Bytes> commands;  // Queue number -> command id.
-  LazyMap<std::uint64_t, Lent> lent;       // Queue number -> whose it is.
-  std::unique_ptr<Group> group;            // Set where the session is a group's.
+  // Queue number -> command id. A campaign gives every offline device one entry.
+  LazyMap<std::uint64_t, Bytes, std::map<std::uint64_t, Bytes>> commands;
+  LazyMap<std::uint64_t, Lent> lent;  // Queue number -> whose it is.
+  std::unique_ptr<Group> group;       // Set where the session is a group's.
 };
 
 struct Client {

@@ -7,6 +7,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "storage/base/rng.hpp"
+
 namespace naru::broker::ledger_test {
 namespace {
 
@@ -70,6 +72,51 @@ TEST_CASE("A list has all open commands and the newest ended ones", "[ledger]") 
   for (const CommandRow* each : ledger.of("car", 2)) ids.push_back(each->id);
   CHECK(ids == std::vector<Bytes>{"open", "c59", "c60"});
   CHECK(ledger.find("car", "c1") != nullptr);
+}
+
+TEST_CASE("The ledger's totals equal those of its rows after any change", "[ledger]") {
+  const std::vector<Bytes> devices{"car", "car1", "van"}, ids{"a", "campaign-x", "campaign-y", "z"};
+  Rng rng{GENERATE(1u, 2u, 3u)};
+  Ledger ledger;
+  std::map<std::pair<Bytes, Bytes>, CommandRow> model;
+  for (int step = 0; step < 400; ++step) {
+    CommandRow changed = row(ids[rng.below(ids.size())],
+                             static_cast<CommandState>(rng.below(state_count)), 1 + rng.below(50));
+    changed.device = devices[rng.below(devices.size())];
+    changed.result = Bytes(rng.below(40), 'r');
+    if (rng.below(5) < 3) {
+      ledger.erase(changed.device, changed.id);
+      model.erase({changed.device, changed.id});
+    } else {
+      ledger.put(changed);
+      model[{changed.device, changed.id}] = changed;
+    }
+
+    std::map<Bytes, Ledger::Usage> usages;
+    std::map<Bytes, Ledger::StateCounts> counts;
+    std::size_t open = 0, bytes = 0;
+    for (const auto& [name, each] : model) {
+      const CommandRow* const found = ledger.find(each.device, each.id);
+      REQUIRE((found != nullptr && found->result == each.result));
+      ++counts[each.id][static_cast<std::size_t>(state_of(each))];
+      usages[each.device].bytes += memory_of(each);
+      bytes += memory_of(each);
+      if (has_ended(state_of(each))) continue;
+      ++usages[each.device].open;
+      ++open;
+      REQUIRE(ledger.newest_open_at(each.device) >= each.created_at);
+    }
+    for (const Bytes& device : devices) {
+      REQUIRE(ledger.usage_of(device).open == usages[device].open);
+      REQUIRE(ledger.usage_of(device).bytes == usages[device].bytes);
+      REQUIRE(ledger.open_of(device).size() == usages[device].open);
+    }
+    for (const char* id : {"campaign-x", "campaign-y"})
+      REQUIRE(ledger.campaign_counts(id) == counts[id]);
+    REQUIRE(ledger.open() == open);
+    REQUIRE(ledger.ended() == model.size() - open);
+    REQUIRE(ledger.bytes() == bytes);
+  }
 }
 
 TEST_CASE("An ended command is erased after its retention, and not before its expiry", "[ledger]") {
