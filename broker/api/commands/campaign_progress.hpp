@@ -11,6 +11,9 @@
 namespace naru::broker {
 
 inline constexpr std::size_t campaign_batch_devices = 500;
+// With feature::large_campaign_batches, a step sends to this many. Each lane then gets several
+// commands for one round of replication.
+inline constexpr std::size_t campaign_send_devices = 2'000;
 
 // Returns the place in the list before which devices may get the command.
 inline std::uint64_t end_of_open(const Campaign& campaign) {
@@ -20,12 +23,13 @@ inline std::uint64_t end_of_open(const Campaign& campaign) {
 // Returns the place from which on no device has it. A batch may have been sent that the record does
 // not show.
 inline std::uint64_t end_of_sent(const Campaign& campaign) {
-  return std::min(end_of_open(campaign), campaign.sent + campaign_batch_devices);
+  return std::min(end_of_open(campaign), campaign.sent + campaign_send_devices);
 }
 
-// Returns true if no command of a stopped campaign can still be sent.
+// Returns true if no command of a stopped campaign can still be sent. One that an earlier release
+// has ended was withdrawn as far as that release's batch reached.
 inline bool is_withdrawn(const Campaign& campaign) {
-  return campaign.withdrawn >= end_of_sent(campaign);
+  return campaign.ended_at != 0 || campaign.withdrawn >= end_of_sent(campaign);
 }
 
 // Returns true while the stages have something to decide, or their counts are not final.

@@ -9,6 +9,7 @@
 #include "broker/net/http/no_throw.hpp"
 #include "broker/session/leader/record_set.hpp"
 #include "storage/base/behaviour_table.hpp"
+#include "storage/base/features_5.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -18,7 +19,8 @@ using Stage = Campaign::Stage;
 
 constexpr Duration idle_round = Seconds{1}, busy_round = Millis{100}, count_interval = Millis{250};
 constexpr Duration round_without_campaigns = Seconds{10};
-constexpr Duration count_time_per_device{10};  // Keeps counting below a percent of a processor.
+// Keeps the scans of nodes with an earlier release below a percent of a processor.
+constexpr Duration count_time_per_device{10};
 constexpr int quiet_count_factor = 4, ended_count_factor = 200;
 constexpr WallMillis preparation_time = 600'000;
 constexpr std::size_t ended_campaigns_max = 200, ended_devices_max = 2'000'000;
@@ -182,6 +184,8 @@ awaitable<bool> CampaignRunner::count(Campaign* campaign, Pace* pace) {
 awaitable<bool> CampaignRunner::send(Campaign* campaign, Pace* pace) {
   if (campaign->rollout && campaign->rollout->is_paused()) co_return false;
   auto allowed = static_cast<std::size_t>(end_of_sent(*campaign) - campaign->sent);
+  if (!supports(control_.format().version, feature::large_campaign_batches))
+    allowed = std::min(allowed, campaign_batch_devices);
   if (const auto rate = static_cast<double>(campaign->plan.rate); rate != 0) {
     const Instant now = RequestClock::of_thread().now();
     const std::chrono::duration<double> elapsed = now - std::exchange(pace->credited_at, now);
