@@ -58,12 +58,21 @@ awaitable<void> SettingsWatch::compare(Control* control) {
     if (!member.linked) continue;
     auto calling = call_node(control, member.number, make_request("GET", "/v1/nodes"));
     const HttpResponse response = co_await std::move(calling);
-    const Json body = parse_json(response.body).value_or(Json{});
-    const auto theirs = digests_in(body);
-    if (theirs) set_differences(member.number, *theirs);
-    const std::lock_guard lock{mutex_};
-    if (body.contains("nodes")) theirs_[member.number] = theirs.value_or(SettingDigests{});
-    reported_[member.number] = details_in(body);
+    take_response(member.number, response.body);
+  }
+}
+
+void SettingsWatch::take_response(std::uint16_t member, std::string_view text) {
+  const Json body = parse_json(text).value_or(Json{});
+  const auto theirs = digests_in(body);
+  if (theirs) set_differences(member, *theirs);
+  const std::lock_guard lock{mutex_};
+  MemberDetails before = std::exchange(reported_[member], details_in(body));
+  if (body.contains("nodes")) {
+    theirs_[member] = theirs.value_or(SettingDigests{});
+  } else {  // The call has failed. Texts about the member still need to name it.
+    reported_[member].name = std::move(before.name);
+    reported_[member].version = std::move(before.version);
   }
 }
 

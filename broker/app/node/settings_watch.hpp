@@ -11,6 +11,7 @@
 #include <map>
 #include <mutex>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "broker/api/call/control.hpp"
@@ -25,6 +26,8 @@ class SettingsWatch {
 
   // Asks each linked member for its digests, and logs a difference when it changes.
   awaitable<void> compare(Control* control);
+  // Takes the body of a member's response to GET /v1/nodes, which can be an error.
+  void take_response(std::uint16_t member, std::string_view text);
 
   // Fills in MemberFacts::settings, and the versions and problems.
   void add_to(std::vector<MemberFacts>& members) const;
