@@ -13,6 +13,7 @@ from http_api import run_naru
 from narud_server import naru_binary
 from scripted_http import Response, ScriptedServer
 
+PARTS = 4  # All commands together start naru about 1,000 times, which is too long for one test.
 # What a command needs beyond a word for each required argument.
 ARGUMENTS = {
     "alert set": "x --when a", "alert try": "--when a", "cmd cancel": "x y", "cmd list": "x",
@@ -57,7 +58,8 @@ def complete_command(command, text, port):
 
 
 @pytest.mark.slow
-def test_each_command_obeys_or_refuses_each_global_option(helps, api, closed_port, tmp_path):
+@pytest.mark.parametrize("part", range(PARTS))
+def test_each_command_obeys_or_refuses_each_global_option(helps, api, closed_port, tmp_path, part):
     (tmp_path / "tags.csv").write_text("device,plate\ncar,1\n")
     (tmp_path / "zone.json").write_text('{"type": "Polygon", "coordinates": []}')
     (tmp_path / "x").write_text("x")
@@ -75,7 +77,7 @@ def test_each_command_obeys_or_refuses_each_global_option(helps, api, closed_por
     listed = re.findall(r"^  (--[\w-]+)", read_help("naru").split("Options:")[1], re.MULTILINE)
     assert set(listed) == {*options, "--version", "--json"}
     ignored = []
-    for command, text in helps.items():
+    for command, text in list(helps.items())[part::PARTS]:
         if command in ("help", "context set") or re.search(r"Usage: .* SUBCOMMAND", text):
             continue
         words = complete_command(command, text, closed_port)
