@@ -541,11 +541,17 @@ def test_a_result_survives_kills_before_and_after_its_reply_is_queued(car):
     car.assert_installed_once()
 
 
+# SWUpdate passes the image to its installer thread through a socket, and then asks for the state.
+# If all of it fits into the socket's buffer, that thread may not have begun, and SWUpdate exits
+# with 1 although the installation succeeds. No real system image is so small.
+SYSTEM = IMAGE * 10
+
+
 def make_swu(directory, target, signer):
     """Returns a signed image of SWUpdate, which writes the file `target` and nothing else."""
     directory.mkdir()
-    (directory / "system").write_bytes(IMAGE)
-    digest = hashlib.sha256(IMAGE).hexdigest()
+    (directory / "system").write_bytes(SYSTEM)
+    digest = hashlib.sha256(SYSTEM).hexdigest()
     (directory / "sw-description").write_text(
         'software = { version = "2"; hardware-compatibility = ["1"]; files = ('
         f'{{ filename = "system"; path = "{target}"; sha256 = "{digest}"; }}); }};\n'
@@ -613,7 +619,7 @@ def test_swupdate_installs_only_a_signed_image_for_an_agent_without_root(car, ex
     car.roll_out("2", make_swu(tmp_path / "2", partition, signer))
     assert run_service(car, example)
     car.await_log("waits for the reboot")
-    assert partition.read_bytes() == IMAGE
+    assert partition.read_bytes() == SYSTEM
     car.write("sw-versions", f"{car.name} 2\nmodem 7\n")
     car.reboot("2")
     assert car.outcome() == ("succeeded", {"version": "2"})
