@@ -27,7 +27,7 @@ inline constexpr Feature bans{5, "a ban"};
 inline constexpr Feature client_traces{5, "tracing a client"};
 // Records of rollouts and of firmware files, the row of a paused command, and their lane calls.
 inline constexpr Feature rollouts{5, "firmware, or a campaign with stages"};
-// A campaign's record can be up to 2,000 commands behind, and no longer only 500.
+// A campaign's record can be up to 2,000 commands behind. Earlier formats allow 500.
 inline constexpr Feature large_campaign_batches{5, "sending a campaign in large batches"};
 
 }  // namespace naru::feature

@@ -27,7 +27,7 @@ awaitable<std::optional<std::vector<Bytes>>> select_devices(Control* control, By
 
 struct CommandCounts {
   std::vector<std::uint64_t> by_state = std::vector<std::uint64_t>(command_state_count);
-  // The devices that nodes with an earlier release have visited. A ledger now keeps the counts.
+  // How many devices were visited to count. Only nodes with an earlier release visit any.
   std::uint64_t scanned = 0;
   LaneGaps gaps{};
 };

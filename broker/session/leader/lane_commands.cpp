@@ -729,7 +729,6 @@ void LaneCommands::on(const hop::CommandAcked& acked) {
        acked.sent ? CommandState::sent : CommandState::delivered, !acked.sent);
 }
 
-// What has the newest step of a command on its way to the disk; nullptr: nothing has.
 PendingUnit* LaneCommands::pending_step(BytesView device) {
   if (!is_writing(device)) return nullptr;
   return context_.units.newest_with([&](const Record& record) {
