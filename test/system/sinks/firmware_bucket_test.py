@@ -49,7 +49,9 @@ class Car:
         while True:
             self.publish(f"$firmware/{self.name}/request", {"id": command_id, "step": step})
             with contextlib.suppress(TimeoutError):
-                answer = await asyncio.wait_for(self.answers.get(), 3)
+                # In Python 3.11, wait_for() drops a cancellation that coincides with the answer.
+                async with asyncio.timeout(3):
+                    answer = await self.answers.get()
                 if (answer["step"], answer["answer"]) == (step, "go"):
                     return answer
                 await asyncio.sleep(1)
