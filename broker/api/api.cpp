@@ -10,7 +10,6 @@
 #include "broker/api/clients/client_routes.hpp"
 #include "broker/api/command_limit.hpp"
 #include "broker/api/devices/device_routes.hpp"
-#include "broker/api/format_check.hpp"
 #include "broker/api/json_body.hpp"
 #include "broker/api/own_ids.hpp"
 #include "broker/api/time_limit.hpp"
@@ -91,17 +90,15 @@ Answer dispatch(Call call, AuditLog* audit) {
   if (steps.before != nullptr) {
     if (auto refusal = steps.before(call.request)) co_return std::move(*refusal);
   }
-  if (steps.before_call != nullptr) {
-    if (auto refusal = steps.before_call(call)) co_return std::move(*refusal);
-  }
   if (!malformed) {
     auto limiting = apply_token_limits(&call, &row);
     std::optional<HttpResponse> forbidden = co_await std::move(limiting);
     if (forbidden) co_return std::move(*forbidden);
   }
-  auto checking = refuse_later_format(&call, &row);
-  std::optional<HttpResponse> unsupported = co_await std::move(checking);
-  if (unsupported) co_return std::move(*unsupported);
+  if (steps.needs != nullptr) {
+    const auto fits = require_feature(call.control->format().version, *steps.needs);
+    if (!fits) co_return refuse(409, fits.error().text);
+  }
   std::optional<Json> audited;
   if (audit != nullptr)
     audited = audit->begin(call.request, row.operation.id, row.policy.audit != AuditedBody::never);

@@ -37,14 +37,12 @@ struct RoutePolicy {
   // Returns the key of the lane whose leader must answer, or an empty string if any node can.
   BytesView (*key)(const HttpRequest&) = nullptr;
   Merge merge = nullptr;  // Of a list that every lane has a part of.
-  // The next three run only on the node that the client asked. This one can refuse or rewrite the
+  // The next two run only on the node that the client asked. This one can refuse or rewrite the
   // request.
   std::optional<HttpResponse> (*before)(HttpRequest&) = nullptr;
-  // Like `before`, for a check that depends on the broker's behaviour.
-  std::optional<HttpResponse> (*before_call)(Call&) = nullptr;
   Answer (*after)(Call, HttpResponse) = nullptr;
-  // Returns an error if the request needs a later format version.
-  Result<void> (*feature)(const HttpRequest&, FormatVersion) = nullptr;
+  // Set for a route that a node of the last release lacks. See storage/base/features_6.hpp.
+  const Feature* needs = nullptr;
 
   CommandUse commands = CommandUse::none;
   const TimeRule* times = nullptr;  // Null closes it to tokens with a range of time.

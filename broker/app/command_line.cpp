@@ -68,7 +68,7 @@ void describe(CLI::App& app, Arguments& arguments) {
                  "Also serve the API on [ADDRESS:]PORT, without TLS; auto or 0 picks a free port")
       ->check(refuse_blanks);
   app.add_option("--behaviour", arguments.behaviour,
-                 "Follow this release's defaults, such as 0.4, instead of the option behaviour")
+                 "Accept 0.3, 0.4 or 0.5 without effect, as the option behaviour does")
       ->envname("NARU_BEHAVIOUR");
   app.add_flag("-v,--verbose", arguments.verbose, "Log everything, as log_type all does");
   // Of mosquitto, whose scripts know it; not in the help.

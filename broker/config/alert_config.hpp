@@ -45,7 +45,7 @@ struct AlertConfig : AlertingSection {
 struct TripConfig : AlertingSection {
   std::string begin, end, speed, match, odometer, tags;
   Millis lasts{0};               // The option `for`.
-  std::optional<Millis> silent;  // Its default depends on the behaviour and the conditions.
+  std::optional<Millis> silent;  // Its default depends on the conditions.
 
   bool operator==(const TripConfig&) const = default;
 };

@@ -31,8 +31,7 @@ void add_rule_schemas(ConfigOutcome& outcome) {
     if (rule.proto_file.empty()) continue;
     if (Result<RuleSchema> schema = read_rule_schema(rule)) {
       rule.schema = std::move(*schema);
-      for (const std::string& doubt :
-           doubts_about_schema(rule, outcome.config.behaviour_or_newest()))
+      for (const std::string& doubt : doubts_about_schema(rule))
         outcome.problems.push_back(
             notice_at(rule.places, "to", "rule " + rule.name + ": " + doubt));
     } else {

@@ -9,7 +9,6 @@
 #include "broker/rules/rule.hpp"
 #include "broker/text/parse_number.hpp"
 #include "broker/text/take_until.hpp"
-#include "storage/base/behaviour_table.hpp"
 
 namespace naru::broker {
 namespace {
@@ -120,7 +119,7 @@ void check_state(const char* key, bool has_state, Doubts& doubts) {
 }  // namespace
 
 // `select` can rename the members, so any `transient` counts as the author's decision.
-Doubts doubts_about_schema(const RuleConfig& rule, Behaviour behaviour) {
+Doubts doubts_about_schema(const RuleConfig& rule) {
   if (rule.to != state_stream || !rule.transient.empty()) return {};
   Doubts doubts;
   const auto add = [&doubts](const std::string& subject, const std::vector<Bytes>& fields) {
@@ -132,11 +131,7 @@ Doubts doubts_about_schema(const RuleConfig& rule, Behaviour behaviour) {
                      "their fields in 'transient'");
   };
   add("the messages of a top-level oneof", merging_oneof_members(rule.schema.compiled.get()));
-  // The text names the exception, because a file without the option does not know the behaviour.
-  if (!applies(behaviour, Difference::oneof_clears_members)) {
-    add("except in behaviour 0.4, the members of a oneof",
-        clearable_oneof_members(rule.schema.compiled.get()));
-  }
+  add("the members of a oneof", clearable_oneof_members(rule.schema.compiled.get()));
   add("the reports of a map", merging_maps(rule.schema.compiled.get()));
   return doubts;
 }

@@ -15,7 +15,7 @@ std::vector<std::string> doubts_about(const RuleConfig& rule);
 std::vector<std::string> doubts_about(const AlertConfig& alert, bool has_state);
 std::vector<std::string> doubts_about(const TripConfig& trip, bool has_state);
 // The doubts that need rule.schema, which a file's rule gets after notices_of_definitions().
-std::vector<std::string> doubts_about_schema(const RuleConfig& rule, Behaviour behaviour);
+std::vector<std::string> doubts_about_schema(const RuleConfig& rule);
 
 std::vector<Problem> notices_of_definitions(const Config& config);
 

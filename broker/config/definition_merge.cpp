@@ -16,7 +16,7 @@ namespace naru::broker {
 namespace {
 
 constexpr std::ptrdiff_t defined_sinks_max = 32;  // Each has its own threads and buffers.
-// Below feature::definition_rows, each node stores all definitions in one row.
+// Each node keeps all definitions in memory.
 constexpr std::size_t all_schemas_bytes_max = std::size_t{4} << 20;
 
 // Stands in for a stream whose retention is unknown.

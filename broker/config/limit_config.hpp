@@ -10,8 +10,8 @@
 #include <optional>
 #include <vector>
 
+#include "broker/config/behaviour.hpp"
 #include "broker/session/context/client_limits.hpp"
-#include "storage/base/behaviour.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/options.hpp"
 
@@ -37,10 +37,8 @@ struct LimitConfig {
   Millis command_retention{0};
   std::uint32_t api_request_rate = 0;  // A second, for each caller; 0 for no limit.
   std::uint16_t max_format_version = 0;
-  // In a file's configuration, the option. In a node's effective one, the behaviour in force.
-  std::optional<Behaviour> behaviour;
+  std::optional<Behaviour> behaviour;  // Has no effect.
 
-  Behaviour behaviour_or_newest() const { return behaviour.value_or(newest_behaviour); }
   bool operator==(const LimitConfig&) const = default;
 };
 

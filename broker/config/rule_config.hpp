@@ -17,7 +17,6 @@
 #include "broker/rules/payload/decompress.hpp"
 #include "broker/rules/payload_json.hpp"
 #include "broker/rules/text_fault.hpp"
-#include "storage/base/behaviour.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/options.hpp"
 
@@ -85,10 +84,8 @@ const std::vector<OptionRow<StreamConfig>>& stream_options();
 // What is wrong with one text of a rule.
 std::optional<TextFault> fault_in_text(const RuleConfig& rule, std::string_view key,
                                        std::string_view text);
-// table: what its file holds, where that has been read. The behaviour has no effect on whether the
-// rule is valid.
-RuleText text_of(const RuleConfig& rule, const LookupTable* table = nullptr,
-                 Behaviour behaviour = newest_behaviour);
+// table: what its file holds, where that has been read.
+RuleText text_of(const RuleConfig& rule, const LookupTable* table = nullptr);
 // Rules need a stream for dead letters: one like the others where it has no section.
 void add_dead_letters(std::vector<StreamConfig>& streams);
 // `at` is "rule NAME".

@@ -83,7 +83,7 @@ std::optional<TextFault> fault_in_text(const RuleConfig&, std::string_view key,
   return TextFault{0, "a rule cannot be a member of a shared subscription"};
 }
 
-RuleText text_of(const RuleConfig& rule, const LookupTable* table, Behaviour behaviour) {
+RuleText text_of(const RuleConfig& rule, const LookupTable* table) {
   RuleInput input{rule.compression, rule.schema.compiled};
   input.problem = rule.problem;
   // fault_in_text() has reported a zone that does not exist.
@@ -103,8 +103,7 @@ RuleText text_of(const RuleConfig& rule, const LookupTable* table, Behaviour beh
           rule.position,
           {rule.each_where, rule.each_select, rule.each_key},
           std::move(input),
-          rule.transient,
-          behaviour};
+          rule.transient};
 }
 
 void add_dead_letters(std::vector<StreamConfig>& streams) {

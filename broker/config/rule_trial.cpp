@@ -91,8 +91,8 @@ void describe_outcome(const Rule& rule, Rule::Outcome outcome, const storage::Me
 }  // namespace
 
 Result<RuleVerdict> try_rule(const RuleConfig& rule, const LookupTable* table,
-                             const storage::MessageView& message, Behaviour behaviour) {
-  const auto made = make_rule(text_of(rule, table, behaviour));
+                             const storage::MessageView& message) {
+  const auto made = make_rule(text_of(rule, table));
   if (!made) return made.error();
   RuleVerdict verdict;
   verdict.rule = rule.name;

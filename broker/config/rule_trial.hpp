@@ -36,7 +36,7 @@ struct RuleVerdict {
 
 // `table` is the rule's lookup table, or null.
 Result<RuleVerdict> try_rule(const RuleConfig& rule, const LookupTable* table,
-                             const storage::MessageView& message, Behaviour behaviour);
+                             const storage::MessageView& message);
 nlohmann::ordered_json verdict_json(const RuleVerdict& verdict);
 
 }  // namespace naru::broker

@@ -80,7 +80,7 @@ void add_alerting(const Config& config, std::map<std::string, std::string>& dige
     digests["alert " + alert.name] = section_digest(alert, alert_options());
   }
   for (TripConfig trip : config.trips) {
-    // The digest of 0.4.0 omits this value. Another digest would turn a mixed cluster red.
+    // The digest of 0.5.0 omits this value. Another digest would turn a mixed cluster red.
     if (trip.silent == std::chrono::minutes{15}) trip.silent.reset();
     digests["trip " + trip.name] = section_digest(trip, trip_options());
   }

@@ -10,7 +10,7 @@
 namespace naru::broker {
 namespace {
 
-// Below feature::definition_rows, each node stores all definitions in one row.
+// Each node keeps all definitions in memory.
 constexpr std::size_t defined_zones_bytes_max = std::size_t{4} << 20;
 constexpr int zone_json_depth_max = 64;
 

@@ -246,8 +246,7 @@ void PeerCore::tick() {
 }
 
 void PeerCore::probe_clocks() {
-  const cluster::Directory* const directory = host_.directory();
-  if (directory == nullptr || !directory->supports(feature::cluster_time)) return;
+  if (host_.directory() == nullptr) return;
   const Bytes probe = host_.tick_clock();
   if (probe.empty()) return;
   has_changed_ = true;

@@ -96,8 +96,7 @@ class PeerCore final : private LivenessHost {
   // ---- from a shard, on its thread
   // `losses` is the count in the shard's view for that member. If it is outdated, the hops are
   // dropped, because they may depend on others that were lost with the link.
-  void send(Place place, std::uint32_t losses, const std::vector<Hop>& hops, StoreMillis now,
-            FormatVersion format);
+  void send(Place place, std::uint32_t losses, const std::vector<Hop>& hops, StoreMillis now);
 
   // ---- for the LaneMover and the ReplicationDriver. A shard calls `done`, on its own thread.
   // Sends at once, so it can overtake the outbox. Dropped if the member is not linked.

@@ -21,8 +21,7 @@ ClusterView first_view(const Directory& directory, const cluster::NodeId& self,
 }
 
 void PeerCore::settle_clock(const Directory& directory) {
-  if (!directory.supports(feature::cluster_time) ||
-      std::ranges::count(directory.members, false, &DirectoryMember::removed) == 1)
+  if (std::ranges::count(directory.members, false, &DirectoryMember::removed) == 1)
     host_.settle_clock_alone();
 }
 

@@ -118,8 +118,7 @@ void PeerCore::send_route_table(MemberNumber peer, MemberNumber of) {
     // The peer must know whether the routes include those of lanes that are moving here.
     if (of == 0) put(peer, encode_mail(mail::Placed{cluster::encode_directory(directory)}));
     sync_.begin_table(peer, of);
-    if (of == 0 && replication_ != nullptr && directory.supports(feature::lane_route_tables))
-      sync_.describe_table(peer);
+    if (of == 0 && replication_ != nullptr) sync_.describe_table(peer);
   }
   send_route_step();
 }
@@ -162,9 +161,8 @@ void PeerCore::put(MemberNumber to, Bytes mail) {
 }
 
 void PeerCore::send(Place place, std::uint32_t losses, const std::vector<Hop>& hops,
-                    StoreMillis now, FormatVersion format) {
-  std::vector<Bytes> mails =
-      encode_hops(place, now, hops, supports(format, feature::joined_appends));
+                    StoreMillis now) {
+  std::vector<Bytes> mails = encode_hops(place, now, hops);
   const OutboxLock lock{*this};
   sync_.send_updates();
   // Must not add an entry, because the cluster's thread reads the map without the lock.

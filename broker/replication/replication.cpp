@@ -174,10 +174,7 @@ bool Replication::has_majority() const {
 void Replication::propose(std::vector<LaneProposal> proposals) {
   PayloadPool& payloads = *parts_->logs.payloads;
   PayloadPool::Interned interned;
-  std::optional<storage::Packing> packing;
-  if (directory_.supports(feature::entry_batches))
-    packing = storage::packing_of(directory_.format_version);
-  ProposalBatcher batcher{replicas_, outbox_, payloads, host().store_now(), packing};
+  ProposalBatcher batcher{replicas_, outbox_, payloads, host().store_now()};
   for (LaneProposal& each : proposals) {
     const raft::Group& group = replicas_[each.lane].group;
     // Otherwise the shard is about to drop the lane, with these records.
@@ -220,9 +217,6 @@ bool Replication::tick() {
 }
 
 void Replication::pump(bool starts_write) {
-  parts_->context.packing = storage::packing_of(directory_.format_version);
-  replicas_.compress_blocks(parts_->context.packing);
-  if (directory_.supports(feature::entry_batches)) outbox_.enable_beats();
   const std::vector<GroupId> touched = replicas_.flush();
   if (!touched.empty()) quiet_ticks_ = 0;
   std::vector<LaneCommit>& commits = parts_->context.commits;

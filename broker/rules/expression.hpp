@@ -35,11 +35,6 @@ class FieldList {
   std::optional<TextFault> fault_in_sink() const;  // Nothing: it can tell all of it.
   const std::vector<Bytes>& columns() const { return columns_; }
 
-  // Syntax that a node below format version 3 cannot parse, such as "bits()". Empty if none is
-  // used.
-  const Bytes& version_3_syntax() const { return version_3_syntax_; }
-  void note_version_3_syntax(Bytes name) { version_3_syntax_ = std::move(name); }
-
   // Without this call, the parser rejects in_zone() and tag().
   void allow_device_functions() { allows_device_functions_ = true; }
   bool allows_device_functions() const { return allows_device_functions_; }
@@ -58,7 +53,6 @@ class FieldList {
   std::vector<JsonPath> paths_;
   std::vector<Bytes> columns_;
   Bytes of_publisher_;  // What was asked last; empty: nothing.
-  Bytes version_3_syntax_;
   std::vector<Bytes> zones_, tags_;
   bool allows_device_functions_ = false;
   bool reads_position_ = false, reads_tags_ = false, reads_message_ = false;

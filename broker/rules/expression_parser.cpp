@@ -348,8 +348,6 @@ Expression::Node ExpressionParser::call(std::size_t begin) {
   Node made = node(op, begin, std::move(arguments));
   made.function = function;
   if (function != nullptr && function->reads_message) fields_.ask_message();
-  if (function != nullptr && function->feature == feature::rule_options)
-    fields_.note_version_3_syntax(Bytes{called} + "()");
   if (needs_device && !fault_) {
     const Node& named = made.operands.front();
     const Bytes* const fixed_name = named.op == constant ? &named.text : nullptr;
@@ -433,11 +431,6 @@ Expression::Node ExpressionParser::steps(Node base) {
   for (const std::size_t begin = base.begin;;) {
     const bool is_member = take(".");
     if (!is_member && !take("[")) return base;
-    if (base.op == Op::field || base.op == Op::topic) {
-      fields_.note_version_3_syntax("a negative or computed index");
-    } else {
-      fields_.note_version_3_syntax("a part of a computed value");
-    }
     std::vector<Node> operands;
     operands.push_back(std::move(base));
     Bytes member_name = is_member ? name() : Bytes{};

@@ -6,11 +6,9 @@
 // Sans-IO; pure but for Scope. Lives on any thread.
 #pragma once
 
-#include <optional>
 #include <span>
 
 #include "broker/rules/scope.hpp"
-#include "storage/base/format_version.hpp"
 
 namespace naru::broker {
 
@@ -22,7 +20,6 @@ struct FunctionRow {
   // may be left out; a last '*' repeats what stands before it.
   BytesView kinds;
   Value (*call)(Scope& scope, std::span<const Value> arguments);
-  std::optional<Feature> feature{};  // Set if nodes of earlier releases lack the function.
   bool needs_device = false;  // Set if only an expression about a device's state can call it.
   bool reads_message = false;
 

@@ -7,7 +7,6 @@
 #include "broker/rules/payload/state_schema.hpp"
 #include "broker/rules/rule.hpp"
 #include "broker/text/csv_table.hpp"
-#include "storage/base/behaviour_table.hpp"
 
 namespace naru::broker {
 
@@ -72,10 +71,6 @@ std::optional<Error> add_expressions(const RuleText& text, Rule& rule, BytesView
   }
   BytesView faulty;
   if (const auto fault = add_sample_expressions(text, rule, faulty)) return fail(faulty, *fault);
-  if (!applies(text.behaviour, Difference::if_null_removes)) {
-    rule.select.keep_fields_on_null_from_if();
-    if (rule.elements) rule.elements->select.keep_fields_on_null_from_if();
-  }
   if (!rule.fields.columns().empty() && !text.has_table) {
     at = asks_table(text);
     return fail("lookup('" + rule.fields.columns().front() + "')", {0, "it has no 'lookup FILE'"});
@@ -113,8 +108,7 @@ Result<Rule> make_rule(const RuleText& text, BytesView* at) {
   rule.pace = text.pace;
   if (text.pace != 0 && text.split.empty()) return fail("pace", "pace requires 'split NAME'");
   rule.input = text.input;
-  if (text.stream == state_stream)
-    rule.input.schema = schema_for_state(text.input.schema, text.behaviour);
+  if (text.stream == state_stream) rule.input.schema = schema_for_state(text.input.schema);
   if (text.stream == state_stream && text.pace != 0)
     return fail("pace", "pace cannot be used with 'to $state'");
   if (text.split.empty() && (!text.each.where.empty() || !text.each.select.empty())) {

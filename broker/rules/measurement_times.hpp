@@ -5,7 +5,7 @@
 //
 // A message carries them as a user property, so every copy has them: in a stream, in the dead
 // letters and after a redrive. Its sender is the device. A frozen row has them in a MeasurementRow
-// beside it. Both need feature::measurement_times.
+// beside it.
 //
 // No IO. Values. Their fields are a stored format. Bounded by spans_max.
 #pragma once

@@ -4,7 +4,7 @@
 // others. The note of the dead letter has the list, and so has the note of its redriven copy:
 //
 //   sink main, reports, samples: only parts 2,5-7: REASON
-//   sink main: samples: only parts 2,5-7                     (needs feature::redriven_parts)
+//   sink main: samples: only parts 2,5-7
 //
 // No IO. Any thread. The text is a stored format. Bounded by parts_max.
 #pragma once

@@ -18,7 +18,8 @@ constexpr char typed_head_mark = '\x01';  // A note of format version 3 has a di
 constexpr BytesView usual_head_mark = "\x02";
 const ReportHead usual_head{ReportHead::Kind::sample, Evidence::of_arrival()};
 
-// Up to format version 3, a head is "TIME" or "TIME WORD". Format version 2 reads only the time.
+// In a batch, and in a note that was stored up to format version 3, a head is "TIME" or "TIME
+// WORD".
 struct ReleasedHead {
   BytesView word;
   ReportHead::Kind kind;
@@ -58,10 +59,9 @@ ReportHead parse_released_text(BytesView text) {
 
 }  // namespace
 
-Bytes ReportHead::encode(BytesView rule, FormatVersion version) const {
+Bytes ReportHead::encode(BytesView rule) const {
   Bytes note{rule};
   note += ": ";
-  if (!supports(version, feature::report_evidence)) return note + released_text(*this);
   if (*this == usual_head) return note += usual_head_mark;
   note += typed_head_mark;
   encode_fields(*this, note);

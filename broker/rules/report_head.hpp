@@ -12,7 +12,6 @@
 
 #include "broker/rules/evidence.hpp"
 #include "storage/base/bytes.hpp"
-#include "storage/base/format_version.hpp"
 
 namespace naru::broker {
 
@@ -20,7 +19,7 @@ struct ReportHead {
   // Append only.
   enum class Kind : std::uint8_t {
     sample,  // The payload is a JSON object.
-    batch,   // The payload is that of encode_batch(). Needs feature::rule_options.
+    batch,   // The payload is that of encode_batch().
     lost,    // The rule could not take the report, so older values may be outdated.
   };
 
@@ -28,8 +27,8 @@ struct ReportHead {
   // Of a batch: that of the message, with the time of the oldest sample.
   Evidence evidence{};
 
-  // Returns the text of the note. Without feature::report_evidence, it lacks `may_be_repeat`.
-  Bytes encode(BytesView rule, FormatVersion version) const;
+  // Returns the text of the note.
+  Bytes encode(BytesView rule) const;
   // Reads the note of any format version. What it cannot read is a sample without evidence.
   static ReportHead decode(BytesView note_text);
 

@@ -19,7 +19,6 @@
 #include "broker/rules/rule_input.hpp"
 #include "broker/rules/selection.hpp"
 #include "broker/rules/table_join.hpp"
-#include "storage/base/behaviour.hpp"
 
 namespace naru::broker {
 
@@ -109,7 +108,6 @@ struct RuleText {
   } each = {};
   RuleInput input = {};
   Bytes transient = {};
-  Behaviour behaviour = newest_behaviour;  // It matters only to a rule with `to $state`.
 };
 // at: its option that is wrong, where that is one by itself.
 Result<Rule> make_rule(const RuleText& text, BytesView* at = nullptr);

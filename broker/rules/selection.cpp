@@ -52,8 +52,8 @@ Value value_or_null(const Expression& expression, Scope& scope) {
 }
 
 // Returns nothing if the column is left out.
-std::optional<Value> column_value(const Expression& expression, Scope& scope, Selection::Mode mode,
-                                  bool does_if_remove) {
+std::optional<Value> column_value(const Expression& expression, Scope& scope,
+                                  Selection::Mode mode) {
   if (mode == Selection::Mode::record) return value_or_null(expression, scope);
   const Value value = expression.evaluate(scope);
   const Value unknown{Value::Kind::json, false, 0, 0, "{}"};
@@ -62,7 +62,7 @@ std::optional<Value> column_value(const Expression& expression, Scope& scope, Se
   if (!value.is_null() || root.op == Op::constant) return value;
   if (!reads_present_field(root, scope)) return std::nullopt;
   // With if(), the rule itself says when the device has no value.
-  return root.op == Op::field || (root.op == Op::choose && does_if_remove) ? value : unknown;
+  return root.op == Op::field || root.op == Op::choose ? value : unknown;
 }
 
 void append_member(Bytes& out, BytesView name, const Value& value) {
@@ -101,7 +101,6 @@ std::optional<TextFault> Selection::add(BytesView line, FieldList& fields) {
       computed_.push_back({parser.expression(), std::move(column.value)});
       if (!parser.take("}")) parser.fail("this '${' has no '}'");
       fields.ask_computed_name();
-      fields.note_version_3_syntax("a computed name");
       continue;
     }
     column.name = has_name ? parser.name() : name_of(column.value, fields);
@@ -141,7 +140,7 @@ std::vector<Selection::Member> Selection::make_computed(Scope& scope, Mode mode)
                  "} is not a string of at most 256 bytes");
     if (mode == Mode::report && isolate_fault(scope)) continue;
     const std::optional<Value> value =
-        name.is_null() ? std::nullopt : column_value(each.value, scope, mode, does_if_remove_);
+        name.is_null() ? std::nullopt : column_value(each.value, scope, mode);
     if (!value || scope.fault) continue;
     append_plain(members.emplace_back().name, name);
     append_json(members.back().json, *value);
@@ -153,7 +152,7 @@ Bytes Selection::make_fixed(Scope& scope, Mode mode) const {
   if (takes_all_) return add_to_all(scope, mode);
   Bytes out = "{";
   for (const Column& each : columns_) {
-    const std::optional<Value> value = column_value(each.value, scope, mode, does_if_remove_);
+    const std::optional<Value> value = column_value(each.value, scope, mode);
     if (!value) continue;
     if (out.size() > 1) out.push_back(',');
     append_member(out, each.name, *value);
@@ -183,8 +182,7 @@ Bytes Selection::add_to_all(Scope& scope, Mode mode) const {
   out.reserve(whole.raw.size() + 48 * columns_.size());
   const char* at = whole.raw.data();
   for (const Change& each : changes) {
-    const std::optional<Value> value =
-        column_value(each.column->value, scope, mode, does_if_remove_);
+    const std::optional<Value> value = column_value(each.column->value, scope, mode);
     if (!value) continue;
     out.append(at, each.begin);
     append_json(out, *value);
@@ -196,7 +194,7 @@ Bytes Selection::add_to_all(Scope& scope, Mode mode) const {
   bool has_members = JsonWalk{whole.raw}.next(first);
   for (const Column& each : columns_) {
     if (!scope.fields[each.present].raw.empty()) continue;
-    const std::optional<Value> value = column_value(each.value, scope, mode, does_if_remove_);
+    const std::optional<Value> value = column_value(each.value, scope, mode);
     if (!value) continue;
     if (std::exchange(has_members, true)) out.push_back(',');
     append_member(out, each.name, *value);

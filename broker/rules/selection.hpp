@@ -34,8 +34,6 @@ class Selection {
   }
   // The columns of one line, behind those of earlier ones. Nothing: it is good.
   std::optional<TextFault> add(BytesView line, FieldList& fields);
-  // In Mode::report, makes a null from if() count as a value that cannot be computed.
-  void keep_fields_on_null_from_if() { does_if_remove_ = false; }
 
   bool empty() const { return columns_.empty() && computed_.empty() && !takes_all_; }
   bool computes_names() const { return !computed_.empty(); }
@@ -66,7 +64,6 @@ class Selection {
   std::vector<Column> columns_;
   std::vector<ComputedColumn> computed_;
   bool takes_all_ = false;
-  bool does_if_remove_ = true;
   std::size_t whole_ = 0;  // Where the payload itself is in the FieldList.
 };
 

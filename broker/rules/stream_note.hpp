@@ -32,7 +32,7 @@ enum class StreamNote : std::uint8_t {
   no_topic,    // The target has no such topic, or not for us.
   paced,       // An envelope on its way to its lane, which appends its parts one after another.
   // A former dead letter that only one sink reads. The text is "sink NAME", or "sink NAME: SPLIT"
-  // for an envelope. A PartList can follow. Needs format version 3.
+  // for an envelope. A PartList can follow.
   redriven,
 };
 std::string_view name(StreamNote note);

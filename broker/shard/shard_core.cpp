@@ -26,8 +26,7 @@ constexpr Millis look_again{20};  // Whether other nodes have answered.
 // tell a spool's acknowledged messages from other repeats.
 template <class StoredHop>
 bool refuse_if_taken_over(LaneShard& lanes, LaneFleet& fleet, const StoredHop& hop) {
-  const ClusterView& cluster = lanes.context().settings.cluster;
-  if (!cluster.is_replicated || !cluster.supports(feature::publisher_epochs)) return false;
+  if (!lanes.context().settings.cluster.is_replicated) return false;
   const storage::MessageView& message = hop.message.message->view();
   TakeoverFence& fence = lanes.parts().takeovers;
   if (hop.repeat == Repeat::in_doubt) {  // An earlier leader may have seen the newer connection.

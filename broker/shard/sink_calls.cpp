@@ -32,7 +32,6 @@ SinkLook look_at_sink_lanes(ShardCore& core, const SinkIdentity& sink, bool is_r
   SinkLook look{core.lanes().streams().sink_lanes(sink.stream, sink.name), {}};
   for (SinkLane& lane : look.lanes) {
     NARU_INVARIANT(lane.first <= lane.end);
-    lane.marks_runs = core.settings().cluster.supports(feature::run_marks);
     if (core.settings().planted == PlantedFault::skip_sink_backlog && lane.next != 0)
       lane.next = lane.end;
     if (core.settings().planted == PlantedFault::skip_writer_fence) lane.writer.node = 0;

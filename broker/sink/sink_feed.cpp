@@ -25,7 +25,6 @@ SinkFeed::SinkFeed(const SinkLane& lane, SinkLoad& load)
       end_(std::max(lane.end, base_)),
       committed_(lane.next == 0 ? base_ : lane.next),
       gaps_(lane.gaps),
-      marks_runs_(lane.marks_runs),
       since_(lane.since) {}
 
 SinkFeed::~SinkFeed() {
@@ -45,7 +44,6 @@ std::uint64_t SinkFeed::update(const SinkLane& lane) {
   end_ = std::max(lane.end, next_);
   since_ = lane.since;
   gaps_ = lane.gaps;
-  marks_runs_ = lane.marks_runs;
   first_ = lane.first;
   record_bytes_ = lane.bytes / std::max<std::uint64_t>(gaps_.count(lane.first, lane.end), 1);
   if (rows_.empty()) return jump(gaps_.next(std::max(first_, next_)));

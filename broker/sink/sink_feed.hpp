@@ -66,7 +66,6 @@ struct SinkLane {
   SinkWriter writer{};
   bool is_unclaimed = false;  // It counts towards the lag, but its records must not be sent yet.
   RewindId rewind = 0;
-  bool marks_runs = false;  // Set once every node can read a DeliveryMark that names a run.
   std::uint64_t bytes = 0;  // About; of the records from `first` to `end`.
 };
 
@@ -139,9 +138,7 @@ class SinkFeed {
   SinkParcel parcel_at(std::uint64_t offset) const {
     return rows_.at(static_cast<std::size_t>(offset - base_)).parcel;
   }
-  std::uint64_t run_of(std::uint64_t offset) const {
-    return marks_runs_ ? gaps_.run_of(offset) : 0;
-  }
+  std::uint64_t run_of(std::uint64_t offset) const { return gaps_.run_of(offset); }
   std::uint64_t behind() const { return gaps_.count(to_commit(), end_); }
   std::uint64_t bytes_behind() const { return behind() * record_bytes_; }  // About.
   std::optional<WallMillis> oldest() const;                                // Of what is behind.
@@ -168,7 +165,6 @@ class SinkFeed {
   std::uint64_t lost_ahead_ = 0;         // Records from next_ on that are already counted as lost.
   std::uint64_t parts_ = 0, bytes_ = 0;  // Of rows_.
   OffsetGaps gaps_;  // rows_ never spans one: the feed crosses it when all before is committed.
-  bool marks_runs_;  // As in SinkLane.
   WallMillis since_ = 0;
   bool at_gap_ = false;  // Records are missing behind next_.
 };

@@ -56,7 +56,7 @@ class ClockKeeper {
   std::optional<std::int64_t> store_clock(const Round& round, const Shards& shards);
   // Makes the next store_clock() commit, even on an idle node. Any thread.
   void request_commit() { is_time_needed_ = true; }
-  // Stores the ClockTrustRow if it has changed. REQUIRES: the format has feature::cluster_time.
+  // Stores the ClockTrustRow if it has changed.
   void store_trust(const Round& round, bool peers_hold_commands,
                    std::vector<storage::ClockTrustRow::Peer> leads, const Shards& shards);
   // Returns each change of the trust once. The caller must then call release_commands().

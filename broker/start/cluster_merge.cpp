@@ -40,11 +40,10 @@ Result<void> ClusterMerge::take_meta(std::size_t index, const storage::KvStore& 
   if (index != 0) return {};
   const auto copy = storage::read_definitions(rows);
   if (!copy) return copy.error();
-  // The single row is valid in every format.
-  if (copy->is_stored) {
-    store_.put_meta(storage::definitions_key,
-                    storage::encode_row(storage::single_row_of(copy->definitions)));
-  }
+  if (!copy->is_stored) return {};
+  storage::DefinitionsRow single{true, {}};  // Valid in every format, so in that of the backup too.
+  for (const auto& [key, json] : copy->definitions) single.entries.push_back({key, json});
+  store_.put_meta(storage::definitions_key, storage::encode_row(single));
   return {};
 }
 

@@ -82,12 +82,7 @@ Result<RecoveredLanes> recover_lanes(const storage::KvStore& store, const Recove
       is_rolled_back && has_only_copy &&
       node.shards.front()->settings().planted != PlantedFault::reuse_lost_offsets;
   if (lanes.has_skipped_offsets) skip_rolled_back_offsets(target, now, first_rows);
-  if (has_only_copy && !node.hold_request.empty()) {
-    const auto supported = require_feature(row.format_version(), feature::restored_holds,
-                                           "the file " + node.hold_request);
-    if (!supported) return supported.error();
-    hold_commands(target, now, first_rows);
-  }
+  if (has_only_copy && !node.hold_request.empty()) hold_commands(target, now, first_rows);
   return lanes;
 }
 

@@ -188,12 +188,12 @@ Result<std::uint64_t> hold_commands_of_node(storage::KvStore& store, bool is_mem
         "this is the backup of one replica, whose commands the other replicas decide; "
         "--hold-commands cannot apply. To hold them, restore a backup from naru cluster backup"};
   }
-  if (is_member && !supports(node->format_version(), feature::restored_holds)) {
+  if (is_member && node->format_version() < stored_since::command_holds) {
     return Error{Errc::invalid,
                  "--hold-commands needs a backup from a cluster with format version " +
-                     std::to_string(feature::restored_holds.version)};
+                     std::to_string(stored_since::command_holds)};
   }
-  node->raise_format(feature::restored_holds.version);
+  node->raise_format(stored_since::command_holds);
   RestoredStore restored{store};
   restored.put_meta(storage::node_key, storage::encode_row(*node));
   return restored.hold_open_commands(backup_at);

@@ -39,7 +39,7 @@ std::uint32_t incarnation_after_rollback(std::uint32_t incarnation, WallMillis a
 bool ended_with_slow_clock(const StoredRuns& stored, WallMillis now) {
   if (stored.time.wall != 0 && stored.time.wall < year_2010 && now >= year_2010) return true;
   if (stored.trust.expects_sync || stored.time.wall == 0 ||
-      !supports(stored.node.format_version(), feature::cluster_time))
+      stored.node.format_version() < stored_since::clock_trust)
     return false;
   return std::ranges::any_of(stored.clock.settings, [&stored](const auto& setting) {
     return setting.wall + stored.time.store > stored.time.wall + setting.store + clock_tolerance;
@@ -54,8 +54,7 @@ void judge_downtime(const SystemClockState& clock, const StartOptions& options,
   last.until = stored.time.wall;
   last.store_until = stored.time.store;
   last.downtime = has_run ? clock.wall - std::min(last.until, clock.wall) : 0;
-  last.defers_downtime = is_always && options.has_replicas && has_run && !clock.is_synchronized &&
-                         supports(stored.node.format_version(), feature::cluster_time);
+  last.defers_downtime = is_always && options.has_replicas && has_run && !clock.is_synchronized;
   last.doubts_downtime =
       is_automatic && (!clock.is_synchronized || ended_with_slow_clock(stored, clock.wall));
   const bool counts =
@@ -110,8 +109,7 @@ StartDecision decide_start(const StoreMarks& marks, const SystemClockState& cloc
   // The next start must know both, however soon this run ends. A doubted run overwrites the time
   // that proves its clock wrong, and a synchronized one replaces a time that may be wrong.
   const bool is_newly_synchronized = clock.is_synchronized && !last.clock_trust.expects_sync;
-  if ((last.doubts_clock() || is_newly_synchronized) &&
-      supports(start.node.format_version(), feature::cluster_time)) {
+  if (last.doubts_clock() || is_newly_synchronized) {
     last.clock_trust.expects_sync = true;
     put(storage::clock_trust_key, last.clock_trust);
     if (is_newly_synchronized && last.until != 0)

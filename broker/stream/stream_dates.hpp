@@ -3,8 +3,8 @@
 // StreamDates bounds the time at which each record of one lane of a stream was appended. Retention
 // goes by it. The times are store times, so no setting of a clock expires a record.
 //
-// A leader stores a date before the first record that the last date does not cover. Below
-// feature::stream_facts, each replica notes dates only in its memory.
+// A leader stores a date before the first record that the last date does not cover.  Records from
+// below format 4 have no stored date, so each replica notes theirs in its memory.
 //
 // A value; no IO. A date covers a minute, or a 2,048th of the lane's age if that is longer.
 #pragma once
@@ -35,7 +35,6 @@ class StreamDates {
   // Forgets the dates that cover only records before `first`.
   void trim(std::uint64_t first);
 
-  bool has_stored() const { return has_stored_; }
   // Returns the offset of the date that covers this one, or 0 if none does.
   std::uint64_t start_of(std::uint64_t offset) const;
   // Returns the first dated offset. `end` is the end of the lane, here and below.

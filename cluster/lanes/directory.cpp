@@ -160,6 +160,8 @@ bool raise_format(Directory& directory, FormatVersion version,
   return true;
 }
 
+void skip_numbers(Directory& directory) { directory.number += 1'000'000; }
+
 bool remove_member(Directory& directory, MemberNumber member) {
   const DirectoryMember* const known = directory.find(member);
   if (known == nullptr || known->removed) return false;

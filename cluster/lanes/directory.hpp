@@ -144,11 +144,12 @@ struct Directory {
   // Only from replicated_level on. A lane's `home` is then its preferred leader.
   std::vector<MemberRole> roles;  // Parallel to `members`.
   std::vector<GroupPlan> groups;  // By GroupId.
-  FormatVersion format_version = base_format_version;
+  FormatVersion format_version = format_version_min;
 
   bool operator==(const Directory&) const = default;
   bool is_replicated() const { return feature_level >= replicated_level; }
-  bool supports(Feature feature) const { return naru::supports(format_version, feature); }
+  // No node serves such a cluster. See Founding.
+  bool is_outdated() const { return format_version < format_version_min; }
   DirectoryVersion version() const { return {lanes[0].term, number}; }
   // nullptr: there is no such member. Removed ones are found, too.
   const DirectoryMember* find(const NodeId& node) const;
@@ -159,10 +160,10 @@ struct Directory {
     versions(a);
     a(cluster, name, number, members, lanes);
     if (is_replicated()) a(roles, groups);
-    if (!supports(feature::node_names)) return;
+    if (format_version < stored_since::node_names) return;
     for (DirectoryMember& each : members) a(each.name);
     for (GroupPlan& each : groups) a(each.restart);
-    if (!supports(feature::loss_times)) return;
+    if (format_version < stored_since::loss_times) return;
     for (GroupPlan& each : groups) a(each.lost_at);
   }
   // Write and read the format version and the feature level.
@@ -181,6 +182,9 @@ bool admit(Directory& directory, const NodeAt& node);
 // False, and no change: the version is not higher, or a member is not among the `supporters`.
 bool raise_format(Directory& directory, FormatVersion version,
                   const std::vector<MemberNumber>& supporters);
+// Makes the next directory follow every one that a writer may have made meanwhile, for a change
+// that does not go through the cluster log.
+void skip_numbers(Directory& directory);
 // False: it is home to a lane, or no member.
 bool remove_member(Directory& directory, MemberNumber member);
 // `closed`: the last term of the log where it was, which is written there no more.

@@ -16,6 +16,10 @@ std::string named(const Directory& directory) {
   return "cluster '" + directory.name + "' (" + to_text(directory.cluster) + ")";
 }
 
+std::string outdated(const Directory& directory) {
+  return named(directory) + " at format version " + std::to_string(directory.format_version);
+}
+
 ClusterId fresh_id(Rng& rng) {
   ClusterId id;
   std::ranges::copy(rng.bytes(id.size), id.bytes.begin());
@@ -56,6 +60,7 @@ void Founding::on_peer(const Peer& peer, Instant now) {
 void Founding::on_peer_gone(const NodeId& node) {
   peers_.erase(node);
   untold_.erase(node);
+  waiting_.erase(node);
 }
 
 void Founding::on_message(const NodeId& from, const founding::Message& message, Instant now) {
@@ -77,6 +82,12 @@ void Founding::on_time(Instant now) {
   }
   attempt_.reset();
   if (!kept_.joined && !heard_) return begin_ballot();
+  if (awaits_upgrade()) {
+    deadline_ = now + answer_time;
+    for (const auto& [node, peer] : peers_)
+      send(node, founding::AwaitsUpgrade{kept_.joined->version()});
+    return upgrade_if_all_wait();
+  }
 
   deadline_ = now + (kept_.joined ? telling_time : answer_time);
   std::vector<NodeId> useful;
@@ -203,9 +214,9 @@ bool Founding::may_vote(const NodeId& from, std::uint64_t list, const Ballot& ba
   }
   if (settings_.places == 0) return false;
   if (list != settings_.list) {
-    refuse(
-        from,
-        "the peer is creating a cluster with a different cluster_members list or cluster_replicas");
+    refuse(from,
+           "the peer is creating a cluster with a different cluster_members list or "
+           "cluster_replicas, or with another release or max_format_version");
     return false;
   }
   if (ballot < kept_.promised) {
@@ -272,7 +283,12 @@ void Founding::receive(const NodeId& from, const founding::Told& told) {
   const Directory ours = *kept_.joined;
   switch (compare(ours, theirs)) {
     case Succession::same: return;
-    case Succession::older: untold_.insert(from); return;
+    case Succession::older:
+      untold_.insert(from);
+      if (theirs.is_outdated() && !ours.is_outdated())
+        refuse(from,
+               "the peer has " + outdated(theirs) + "; it takes part once it runs this release");
+      return;
     case Succession::foreign:
       return refuse(from, "the peer belongs to " + named(theirs) + ", this node to " + named(ours));
     case Succession::forked:
@@ -298,6 +314,10 @@ void Founding::hear_of(const NodeId& from, const Directory& theirs) {
   }
   if (self != nullptr && !self->removed) return belong(theirs);
   if (self != nullptr) return refuse(from, "this node was removed from " + named(theirs));
+  if (theirs.is_outdated()) {
+    return refuse(from, "the peer belongs to " + outdated(theirs) +
+                            "; upgrade all its members before this node joins");
+  }
   if (theirs.members.size() == members_most) {
     return refuse(from, named(theirs) + " has used up its member numbers");
   }
@@ -336,12 +356,50 @@ void Founding::belong(const Directory& directory) {
   gate_.is_changed = true;
   attempt_.reset();
   heard_.reset();
-  deadline_ = now_ + telling_time;
+  waiting_.clear();
+  deadline_ = now_ + (directory.is_outdated() ? answer_time : telling_time);
   put_out(Belongs{directory});
 }
 
 void Founding::tell_all() {
   for (const auto& [node, peer] : peers_) untold_.insert(node);
+}
+
+// -- An outdated directory -----------------------------------------------------------------------
+
+void Founding::receive(const NodeId& from, const founding::AwaitsUpgrade& awaits) {
+  if (!kept_.joined) return;
+  if (!awaits_upgrade() || awaits.version != kept_.joined->version()) {
+    untold_.insert(from);
+    return;
+  }
+  waiting_.insert(from);
+  upgrade_if_all_wait();
+}
+
+std::vector<MemberNumber> Founding::awaited_members() const {
+  std::vector<MemberNumber> awaited;
+  for (const DirectoryMember& each : kept_.joined->members) {
+    const bool waits = each.at.node == settings_.self.node || waiting_.contains(each.at.node);
+    if (!waits && !each.removed && !lost_.contains(each.number)) awaited.push_back(each.number);
+  }
+  return awaited;
+}
+
+bool Founding::upgrade_without(MemberNumber member) {
+  if (!awaits_upgrade() || std::ranges::count(awaited_members(), member) == 0) return false;
+  lost_.insert(member);
+  upgrade_if_all_wait();
+  return true;
+}
+
+void Founding::upgrade_if_all_wait() {
+  if (!awaited_members().empty()) return;
+  Directory next = *kept_.joined;
+  next.format_version = format_version_min;
+  skip_numbers(next);
+  belong(next);
+  tell_all();
 }
 
 // -- Outputs -------------------------------------------------------------------------------------

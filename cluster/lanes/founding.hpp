@@ -15,6 +15,10 @@
 // directory. It rests on each node of the list remembering its votes. A node whose disk was wiped
 // is a new one; while a cluster is being founded it counts as one that is away, so wipe none then.
 // A node that has data founds with found_alone(), and only an empty one joins: the edge sees to it.
+//
+// A member whose directory is outdated must not serve, because its peers may be unable to read what
+// it would write. It waits until every other member waits with the same directory. No writer runs
+// then, so each member makes the same raised directory by itself.
 #pragma once
 
 #include <map>
@@ -34,7 +38,7 @@ class Founding {
     std::uint64_t list = 0;  // A digest of name and configured list: the same on each of its nodes.
     std::uint16_t places = 0;  // Nodes in that list, this one among them; 0: it only joins.
     bool replicates = false;   // A cluster that this node creates starts at replicated_level.
-    FormatVersion format_version = base_format_version;  // Of a cluster that this node creates.
+    FormatVersion format_version = format_version_min;  // Of a cluster that this node creates.
   };
   // A node to which there is an authenticated link.
   struct Peer {
@@ -91,6 +95,12 @@ class Founding {
   // Takes over a directory that the cluster log has committed, unless this node has a newer one.
   void adopt(const Directory& committed);
 
+  bool awaits_upgrade() const { return kept_.joined && kept_.joined->is_outdated(); }
+  // Returns the other members that do not wait with the same directory. REQUIRES: awaits_upgrade().
+  std::vector<MemberNumber> awaited_members() const;
+  // Stops waiting for a member that is lost. Returns false unless it is among the awaited members.
+  bool upgrade_without(MemberNumber member);
+
   // May be ahead of the disk; Belongs is not.
   const std::optional<Directory>& directory() const { return kept_.joined; }
 
@@ -115,6 +125,7 @@ class Founding {
   void receive(const NodeId& from, const founding::Outbid& outbid);
   void receive(const NodeId& from, const founding::Told& told);
   void receive(const NodeId& from, const founding::JoinAsk& ask);
+  void receive(const NodeId& from, const founding::AwaitsUpgrade& awaits);
 
   bool may_vote(const NodeId& from, std::uint64_t list, const founding::Ballot& ballot);
   Directory first_directory(std::vector<NodeAt> members);
@@ -127,6 +138,7 @@ class Founding {
   void hear_of(const NodeId& from, const Directory& directory);
   void belong(const Directory& directory);
   void tell_all();
+  void upgrade_if_all_wait();
   void send(const NodeId& to, founding::Message message);
   void send_listed(const founding::Message& message);
   void refuse(const NodeId& peer, Bytes reason);
@@ -143,6 +155,8 @@ class Founding {
   std::optional<Attempt> attempt_;
   std::optional<Directory> heard_;  // Of the cluster that it wants to join.
   std::set<NodeId> untold_;         // Peers who are to get the directory once it is stored.
+  std::set<NodeId> waiting_;        // Linked peers that await the upgrade of our directory.
+  std::set<MemberNumber> lost_;     // The members of upgrade_without().
   Gate gate_;
 };
 

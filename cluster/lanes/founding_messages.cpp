@@ -23,6 +23,7 @@ bool is_valid(const Accepted& accepted) { return is_valid(accepted.ballot); }
 bool is_valid(const Outbid& outbid) { return is_valid(outbid.promised); }
 bool is_valid(const Told& told) { return cluster::is_valid(told.directory); }
 bool is_valid(const JoinAsk& ask) { return !ask.node.node.is_nobody(); }
+bool is_valid(const AwaitsUpgrade& awaits) { return awaits.version.number != 0; }
 
 bool is_valid(const Kept& kept) {
   if (kept.joined) return kept == Kept{{}, {}, kept.joined} && cluster::is_valid(*kept.joined);

@@ -101,8 +101,20 @@ struct JoinAsk {
   }
 };
 
+// This member has this outdated directory, and serves nothing until that is raised. Only a cluster
+// below format_version_min gets this message.
+struct AwaitsUpgrade {
+  DirectoryVersion version;
+  bool operator==(const AwaitsUpgrade&) const = default;
+  template <class Archive>
+  void fields(Archive& a) {
+    a(version.term, version.number);
+  }
+};
+
 // The tag of a message is its place here. Append only.
-using Message = std::variant<Prepare, Promise, Accept, Accepted, Outbid, Told, JoinAsk>;
+using Message =
+    std::variant<Prepare, Promise, Accept, Accepted, Outbid, Told, JoinAsk, AwaitsUpgrade>;
 
 Bytes encode_message(const Message& message);
 bool decode_message(BytesView bytes, Message& message);

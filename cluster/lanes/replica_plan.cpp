@@ -174,10 +174,9 @@ void begin_replication(Directory& directory, bool is_new_cluster) {
 void plan_replicas(Directory& directory) { Planner{directory}.run(); }
 
 void abandon_member(Directory& directory, MemberNumber member, std::uint64_t now) {
-  constexpr std::uint64_t numbers_skipped = 1'000'000;
   directory.members[member - 1u].removed = true;
   directory.roles[member - 1u].is_abandoned = true;
-  directory.number += numbers_skipped;
+  skip_numbers(directory);
   // The plan does not say which groups had the member as a voter.
   for (LaneId lane = 0; lane < lane_count; ++lane) note_loss(directory, lane, now);
   plan_replicas(directory);
@@ -185,7 +184,7 @@ void abandon_member(Directory& directory, MemberNumber member, std::uint64_t now
 
 void note_loss(Directory& directory, GroupId group, std::uint64_t now) {
   std::uint64_t& lost_at = directory.groups[group].lost_at;
-  if (directory.supports(feature::loss_times)) lost_at = std::max(lost_at + 1, now);
+  lost_at = std::max(lost_at + 1, now);
 }
 
 bool may_lead(const Directory& directory, MemberNumber member) {

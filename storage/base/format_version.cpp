@@ -5,10 +5,9 @@
 
 namespace naru {
 
-Result<void> require_feature(FormatVersion version, Feature feature, std::string_view subject) {
+Result<void> require_feature(FormatVersion version, Feature feature) {
   if (supports(version, feature)) return {};
-  if (subject.empty()) subject = feature.subject;
-  return Error{Errc::refused, std::string{subject} + " needs format version " +
+  return Error{Errc::refused, std::string{feature.subject} + " needs format version " +
                                   std::to_string(feature.version) + ", and the version is " +
                                   std::to_string(version) +
                                   "; upgrade and start every node, and remove max_format_version"};

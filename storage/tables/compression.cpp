@@ -5,23 +5,13 @@
 #include <zstd.h>
 #include <memory>
 #include "storage/base/byte_reader.hpp"
-#include "storage/base/byte_writer.hpp"
 #include "storage/base/check.hpp"
 
 namespace naru::storage {
 
-void append_compressed(BytesView plain, Bytes& out) {
-  NARU_CHECK(!plain.empty() && plain.size() <= compressible_bytes_max);
-  ByteWriter{out}.leb(plain.size());
-  const std::size_t start = out.size();
-  const int size = static_cast<int>(plain.size()), bound = LZ4_compressBound(size);
-  out.resize(start + static_cast<std::size_t>(bound));
-  const int written = LZ4_compress_default(&plain.front(), &out[start], size, bound);
-  NARU_CHECK(written > 0);
-  out.resize(start + static_cast<std::size_t>(written));
-}
+namespace {
 
-std::optional<Bytes> decompress(BytesView compressed) {
+std::optional<Bytes> decompress_lz4(BytesView compressed) {
   constexpr std::uint64_t ratio_max = 255;  // Of the LZ4 block format.
   ByteReader in{compressed};
   const std::uint64_t size = in.leb();
@@ -34,6 +24,8 @@ std::optional<Bytes> decompress(BytesView compressed) {
   if (read != static_cast<int>(size)) return std::nullopt;
   return plain;
 }
+
+}  // namespace
 
 void append_zstd(BytesView plain, Bytes& out) {
   thread_local const std::shared_ptr<ZSTD_CCtx> context{ZSTD_createCCtx(), ZSTD_freeCCtx};
@@ -63,12 +55,8 @@ Packing packing_of_row(BytesView value) {
   return first == Packing::lz4 || first == Packing::zstd ? first : Packing::none;
 }
 
-void append_packed(Packing packing, BytesView plain, Bytes& out) {
-  packing == Packing::zstd ? append_zstd(plain, out) : append_compressed(plain, out);
-}
-
 std::optional<Bytes> unpack_bytes(Packing packing, BytesView packed) {
-  return packing == Packing::zstd ? decompress_zstd(packed) : decompress(packed);
+  return packing == Packing::zstd ? decompress_zstd(packed) : decompress_lz4(packed);
 }
 
 }  // namespace naru::storage

@@ -3,8 +3,8 @@
 // Definitions are the users, ACL entries, streams, rules, sinks, alerts, trips, zones, mappings
 // and bans that were made through the API. The record set has them. Each node also stores the last
 // ones that it has applied, in the family meta, so that it starts with them before it reaches the
-// record set's leader. With feature::definition_rows each has a row of its own, whose value is its
-// JSON. Without the feature they are all in one DefinitionsRow.
+// record set's leader. Each has a row of its own, whose value is its JSON. A store below format 4
+// has them all in one DefinitionsRow.
 //
 // No IO. Values. A stored format.
 #pragma once
@@ -23,14 +23,14 @@ using Definitions = SnapshotMap<Bytes, Bytes>;
 
 inline constexpr BytesView user_kind = "$user", acl_kind = "$acl";
 inline constexpr BytesView stream_kind = "$stream", rule_kind = "$rule";
-// From format 3 on.
 inline constexpr BytesView sink_definition_kind = "$sink";
 inline constexpr BytesView alert_kind = "$alert", trip_kind = "$trip", zone_kind = "$zone";
-// From format 5 on.
 inline constexpr BytesView mapping_kind = "$mapping", ban_kind = "$ban";
 
-// Whether the sink of that name is paused, as {"paused": BOOL, "at": TIME}. From format 3 on.
+// Whether the sink of that name is paused, as {"paused": BOOL, "at": TIME}.
 inline constexpr BytesView sink_pause_kind = "$sink_pause";
+// Only release 0.5.0 writes these, and needs them when an upgrade is undone.
+inline constexpr BytesView setting_kind = "$setting";
 
 inline Bytes definition_key(BytesView kind, BytesView name) {
   return Bytes{kind}.append("/").append(name);
@@ -67,12 +67,6 @@ struct DefinitionsRow {
     a(is_stored, entries);
   }
 };
-
-inline DefinitionsRow single_row_of(const Definitions& definitions) {
-  DefinitionsRow row{true, {}};
-  for (const auto& [key, json] : definitions) row.entries.push_back({key, json});
-  return row;
-}
 
 // A node's copy, from rows of both forms.
 struct StoredDefinitions {

@@ -1,6 +1,6 @@
 // storage/tables/device_records.hpp
 //
-// The records that write a lane's device table. They need format version 3.
+// The records that write a lane's device table.
 //
 // No IO. Values. Frozen like every released body (storage/tables/records.hpp).
 #pragma once

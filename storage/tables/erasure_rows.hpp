@@ -1,6 +1,6 @@
 // storage/tables/erasure_rows.hpp
 //
-// The record and the rows of an erasure. They need feature::erasure.
+// The record and the rows of an erasure.
 //
 //   family   key            value
 //   stream   lane 0xff id   StreamsErased, until this node has rewritten the records that it covers

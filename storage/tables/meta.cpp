@@ -4,11 +4,6 @@
 
 namespace naru::storage {
 
-void NodeRow::note_raft_logs() {
-  is_replica = true;
-  if (format < replicated_store_format) format = replicated_store_format;
-}
-
 void NodeRow::raise_format(FormatVersion version) {
   if (version <= format_version()) return;
   is_replica = has_raft_logs();

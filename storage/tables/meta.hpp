@@ -24,15 +24,13 @@
 
 namespace naru::storage {
 
-inline constexpr std::uint32_t store_format = 1;  // Of a new store.
-// A store gets this format with its Raft logs. Its rows may lag behind them, so an earlier release
-// must not open it.
+// A store below format 3 has this format if it has Raft logs, and format 1 otherwise.
 inline constexpr std::uint32_t replicated_store_format = 2;
 
 // Formats 1 and 2 both have the base format version. A higher format is the format version itself.
 struct NodeRow {
   std::uint64_t node = 0;
-  std::uint32_t format = store_format;
+  std::uint32_t format = format_version_min;
   std::uint32_t incarnation = 0;
   bool is_replica = false;  // Stored from format 3 on; read it through has_raft_logs().
 
@@ -40,7 +38,6 @@ struct NodeRow {
   FormatVersion format_version() const {
     return format > base_format_version ? static_cast<FormatVersion>(format) : base_format_version;
   }
-  void note_raft_logs();
   // Does nothing unless `version` is higher.
   void raise_format(FormatVersion version);
 

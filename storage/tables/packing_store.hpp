@@ -28,8 +28,8 @@ class PackingStore final : public KvStore {
  public:
   static constexpr std::size_t deferred_bytes_max = std::size_t{256} << 10;
 
-  // With a `tail_bytes` of 0 it defers nothing. Any other value needs feature::zstd_packs, and that
-  // no record is stored twice, as a lane's move does.
+  // With a `tail_bytes` of 0 it defers nothing. Any other value requires that no record is stored
+  // twice, as a lane's move does.
   explicit PackingStore(KvStore& inner, std::size_t tail_bytes = 0)
       : inner_(inner), tail_bytes_(tail_bytes) {}
 

@@ -47,7 +47,7 @@ void pack_changes(BytesView name, BytesView tail, Batch& rows) {
   const auto end_row = [&] {
     if (changes.empty()) return;
     rows.put(Family::session, row_name(name.substr(1), last),
-             pack_state_changes(std::exchange(changes, {}), Packing::zstd));
+             pack_state_changes(std::exchange(changes, {})));
   };
   each_tail_row(tail, [&](std::uint64_t number, BytesView value) {
     if (number == 0) return end_row();
@@ -63,8 +63,7 @@ void pack_tail(BytesView name, BytesView tail, Batch& rows, Bytes& block) {
   ByteReader key{name.substr(1)};
   // Packs of equal size leave no small one over.
   const std::size_t packs = std::max<std::size_t>(1, tail.size() / StreamPacker::pack_bytes);
-  StreamPacker packer{rows, key.u16(), key.bytes(key.u8()), Packing::zstd,
-                      tail.size() / packs * 9 / 8};
+  StreamPacker packer{rows, key.u16(), key.bytes(key.u8()), tail.size() / packs * 9 / 8};
   each_tail_row(
       tail, [&](std::uint64_t offset, BytesView value) { packer.add(offset, value.substr(1)); });
   packer.flush();

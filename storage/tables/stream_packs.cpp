@@ -9,10 +9,10 @@ namespace naru::storage {
 
 namespace {
 
-Bytes encode_pack(Packing packing, std::uint64_t count, BytesView plain) {
-  Bytes pack{static_cast<char>(packing)};
+Bytes encode_pack(std::uint64_t count, BytesView plain) {
+  Bytes pack{static_cast<char>(Packing::zstd)};
   ByteWriter{pack}.leb(count);
-  append_packed(packing, plain, pack);
+  append_zstd(plain, pack);
   return pack;
 }
 
@@ -103,11 +103,9 @@ bool is_state_changes_key(Family family, BytesView key) {
   return family == Family::session && key.size() == 3 + sizeof(std::uint64_t) && key[2] == 'x';
 }
 
-Bytes pack_state_changes(BytesView changes, Packing packing) {
+Bytes pack_state_changes(BytesView changes) {
   constexpr std::size_t bytes_min = 256;  // Fewer do not shrink enough to pay for the time.
-  if (packing != Packing::zstd || changes.size() < bytes_min ||
-      changes.size() > compressible_bytes_max)
-    return Bytes{changes};
+  if (changes.size() < bytes_min || changes.size() > compressible_bytes_max) return Bytes{changes};
   Bytes row(1, '\0');
   append_zstd(changes, row);
   return row;
@@ -138,7 +136,7 @@ void StreamPacker::flush() {
   if (count_ == 1) {
     rows_.put(Family::stream, key, ByteReader{plain_}.block());
   } else {
-    rows_.put(Family::stream, key, encode_pack(packing_, count_, plain_));
+    rows_.put(Family::stream, key, encode_pack(count_, plain_));
   }
   plain_.clear();
   count_ = 0;
@@ -176,7 +174,7 @@ std::optional<Bytes> rewrite_records(std::uint64_t last, BytesView value,
     ByteWriter{rewritten}.block(row ? BytesView{*row} : record);
   }
   if (!is_changed) return std::nullopt;
-  return encode_pack(packing_of_row(value), records.size(), rewritten);
+  return encode_pack(records.size(), rewritten);
 }
 
 }  // namespace naru::storage

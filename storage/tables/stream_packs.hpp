@@ -1,7 +1,7 @@
 // storage/tables/stream_packs.hpp
 //
-// A pack is one row that holds consecutive records of a lane's stream. Replicas write packs from
-// format version 3 on, each in its own way, and a single node from version 4 on.
+// A pack is one row that holds consecutive records of a lane's stream.  Each replica packs in its
+// own way.
 //
 //   key     that of its last record, so a seek finds it and a trim erases only whole packs
 //   value   2 for LZ4 or 3 for zstd, the number of records, and compressed: the row of each
@@ -30,7 +30,7 @@ struct StreamRecordKey {
 
 bool is_state_changes_key(Family family, BytesView key);
 // Returns the row for these state changes.
-Bytes pack_state_changes(BytesView changes, Packing packing);
+Bytes pack_state_changes(BytesView changes);
 
 // Writes the records of one stream of one lane. The arguments must outlive it.
 class StreamPacker {
@@ -38,12 +38,9 @@ class StreamPacker {
   // Before compression. Reading one record decompresses its whole pack.
   static constexpr std::size_t pack_bytes = std::size_t{8} << 10;
 
-  StreamPacker(Batch& rows, std::uint16_t lane, BytesView stream, Packing packing,
+  StreamPacker(Batch& rows, std::uint16_t lane, BytesView stream,
                std::size_t bytes_max = pack_bytes)
-      : rows_(rows),
-        last_{lane, stream},
-        packing_(packing),
-        bytes_max_(packing == Packing::none ? 0 : bytes_max) {}
+      : rows_(rows), last_{lane, stream}, bytes_max_(bytes_max) {}
 
   // `fields` is an encoded StreamRow without its version.
   void add(std::uint64_t offset, BytesView fields);
@@ -53,7 +50,6 @@ class StreamPacker {
  private:
   Batch& rows_;
   StreamRecordKey last_;
-  const Packing packing_;
   const std::size_t bytes_max_;
   Bytes plain_;
   std::uint64_t count_ = 0;

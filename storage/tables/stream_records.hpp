@@ -80,8 +80,7 @@ struct TimeRun {
     a(end, newest, is_sorted);
   }
 };
-// Precedes a StreamMarked, because a start does not read the marked records. Needs
-// feature::stream_time_runs.
+// Precedes a StreamMarked, because a start does not read the marked records.
 struct TimeRunsPut {
   Bytes stream;
   std::vector<TimeRun> runs;
@@ -91,7 +90,7 @@ struct TimeRunsPut {
   }
 };
 // No record from `offset` up to the next date is appended after the store time `until`. A date is
-// committed with its first record. Needs feature::stream_facts.
+// committed with its first record.
 struct StreamDated {
   Bytes stream;
   std::uint64_t offset = 0;
@@ -120,7 +119,7 @@ struct RecordSpan {
   }
 };
 
-// Precedes a StreamMarked, and covers at least the marked records. Needs feature::stream_facts.
+// Precedes a StreamMarked, and covers at least the marked records.
 struct StreamSized {
   Bytes stream;
   std::vector<RecordSpan> spans;

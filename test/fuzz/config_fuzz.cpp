@@ -11,8 +11,6 @@
 #include "broker/config/config_file.hpp"
 #include "broker/config/definition_merge.hpp"
 #include "broker/config/definitions.hpp"
-#include "broker/config/expression_format.hpp"
-#include "broker/config/rule_format.hpp"
 #include "broker/rules/rule.hpp"
 #include "storage/base/check.hpp"
 
@@ -55,10 +53,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     NARU_CHECK(!sink.refusal.empty() || faults_of(sink).empty());
     NARU_CHECK((sink.directory + sink.keyfile + sink.service.keyfile).empty());
   }
-  if (const auto fits = check_rule_format(file.text, 2); !fits)
-    NARU_CHECK(fits.error().code == naru::Errc::refused);
-  if (const auto fits = check_option_expressions(file.text, 3); !fits)
-    NARU_CHECK(fits.error().code == naru::Errc::refused);
   if (const auto entry = parse_acl_definition("e", file.text)) Acl{}.add_entry(*entry);
   if (const auto line = parse_user_definition("u", file.text))
     NARU_CHECK(line->find('\n') == std::string::npos);

@@ -68,10 +68,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     check_change(state, line);
     for (const bool is_batch : {false, true}) merge_report(state, line, is_batch);
     const ReportHead head = ReportHead::decode(line);
-    NARU_CHECK(ReportHead::decode(head.encode("rule", naru::format_version_max)) == head);
-    const ReportHead released = ReportHead::decode(head.encode("rule", naru::base_format_version));
-    NARU_CHECK(released.kind == head.kind &&
-               released.evidence.measured_at == head.evidence.measured_at);
+    NARU_CHECK(ReportHead::decode(head.encode("rule")) == head);
     if (head.kind == ReportHead::Kind::lost)
       state.reported.note_unmerged(head.evidence.measured_at, true);
     if (UnfitValues unfit; naru::storage::decode_row(line, unfit)) state.reported.set_unfit(unfit);

@@ -37,8 +37,7 @@ void check_message(const ProtobufSchema& schema, BytesView payload) {
 void run(BytesView input) {
   static const auto fixed = load_protobuf_schema(fixed_schema, "Car", {}).value();
   const std::size_t end = input.find("@@");
-  if (end == BytesView::npos)
-    return check_message(*schema_for_state(fixed, Behaviour::release_0_4), input);
+  if (end == BytesView::npos) return check_message(*schema_for_state(fixed), input);
   const BytesView source = input.substr(0, end);
   const auto schema = load_protobuf_schema(source, "", [&](BytesView) { return Bytes{source}; });
   if (schema) return check_message(**schema, input.substr(end + 2));

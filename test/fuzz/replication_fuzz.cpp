@@ -44,7 +44,7 @@ void as_telemetry(BytesView bytes) {
   if (TelemetryRun run; record && run.add(*record)) {
     storage::Record decoded;
     NARU_CHECK(storage::decode_record(bytes, decoded));
-    run.write(rows, storage::Packing::zstd);
+    run.write(rows);
   }
   storage::MemKv store;
   NARU_CHECK(store.commit(rows, storage::Durability::synced).has_value());

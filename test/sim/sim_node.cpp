@@ -223,7 +223,7 @@ void SimNode::send(std::uint16_t from, Place place, std::vector<Hop> hops, Insta
   const MemberNumber member = member_of(place);
   if (member != options_.member) {
     return peers_.io->core().send(place, shards_[from]->settings().cluster.losses_of(member), hops,
-                                  own_store(now), options_.file->directory.format_version);
+                                  own_store(now));
   }
   for (Hop& hop : hops) boxes_[shard_in(place)].hops.push_back(std::move(hop));
 }

@@ -44,7 +44,7 @@ void SimNode::decide(const storage::KvStore& look, bool is_replicated) {
       {.is_restored = options_.is_restored}, {system_wall(now_), is_clock_synchronized()},
       {.has_replicas = is_replicated, .planted = options_.settings.planted}, std::move(stored));
   clocks_.lost = true_time - run_.last_run.resumes_at;
-  if (is_replicated) run_.node.note_raft_logs();
+  if (is_replicated) run_.node.is_replica = true;
   run_.node.raise_format(options_.file != nullptr ? options_.file->directory.format_version
                                                   : options_.settings.cluster.format_version);
   run_.first_rows.put(storage::Family::meta, storage::node_key, storage::encode_row(run_.node));

@@ -113,10 +113,7 @@ Answer revoke_token(Call call) {
   Json answer{{"name", name}, {"revoked", true}};
   Answer changing = change_token(call, std::move(change), std::move(answer), 200);
   HttpResponse response = co_await std::move(changing);
-  if (response.status != 200 || !token || token->role < Role::commander ||
-      !supports(call.control->format().version, feature::command_senders)) {
-    co_return response;
-  }
+  if (response.status != 200 || !token || token->role < Role::commander) co_return response;
   answer = parse_json(response.body).value_or(Json::object());
   const SenderFilter sender{"token:" + name, token->id()};
   auto following = token->commands.empty()

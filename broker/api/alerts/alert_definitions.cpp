@@ -17,7 +17,7 @@ namespace {
 
 template <class Section>
 Json alerting_sections_json(const std::vector<Section>& sections,
-                            const std::vector<OptionRow<Section>>& rows, FormatVersion version) {
+                            const std::vector<OptionRow<Section>>& rows) {
   Json list = Json::array();
   for (const Section& section : sections) {
     Json& json = list.emplace_back(
@@ -27,8 +27,6 @@ Json alerting_sections_json(const std::vector<Section>& sections,
       if (values != row.get(Section{}))
         json[Bytes{row.spec.key}] = format_option(row.spec, values.front());
     }
-    if (const auto fits = check_watch_format(section.name, json, version); !fits)
-      json["problem"] = fits.error().text;
     if (!section.problem.empty()) json["problem"] = section.problem;
   }
   return list;
@@ -77,26 +75,16 @@ std::optional<GeoBox> parse_bounding_box(BytesView bounds) {
 
 }  // namespace
 
-Result<void> check_watch_format(BytesView name, const Json& options, FormatVersion version) {
-  if (Result<void> fits = require_feature(version, feature::alerts, name); !fits) return fits;
-  for (const char* const key : {"tags", "each_feature", "odometer"}) {
-    if (options.contains(key))
-      return require_feature(version, feature::watch_details, Bytes{name} + ": " + key);
-  }
-  return {};
-}
-
 // GET /v1/alerts, GET /v1/trips, GET /v1/zones
 Answer list_alert_definitions(Call call) {
   const std::shared_ptr<const AlertCatalog> catalog = call.control->alerts();
-  const FormatVersion version = call.control->format().version;
   const Bytes& collection = call.request.path[1];
   Json body;
   if (collection == "alerts") {
-    body[collection] = alerting_sections_json(catalog->alerts, alert_options(), version);
+    body[collection] = alerting_sections_json(catalog->alerts, alert_options());
     body["stream"] = catalog->alert_stream;
   } else if (collection == "trips") {
-    body[collection] = alerting_sections_json(catalog->trips, trip_options(), version);
+    body[collection] = alerting_sections_json(catalog->trips, trip_options());
     body["stream"] = catalog->trip_stream;
   } else {
     body[collection] = zone_list_json(catalog->zones);

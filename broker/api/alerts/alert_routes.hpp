@@ -7,7 +7,6 @@
 namespace naru::broker {
 
 // Returns an error if this alert or trip, or one of its options, has no effect at `version`.
-Result<void> check_watch_format(BytesView name, const Json& options, FormatVersion version);
 
 Answer list_alert_definitions(Call call);
 Answer list_zone_shapes(Call call);

@@ -73,7 +73,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::alert_schema
     begin!str The condition that begins a trip
     end:str The condition that ends it; by default the negation of `begin`
     for:any How long `end` must hold, such as `5m`
-    silent:any End it after this long without reports or without a fix; by default `15m` if a condition reads the speed. Behaviour 0.3 has no default, and 0.4 has it for every trip
+    silent:any End it after this long without reports or without a fix; by default `15m` if a condition reads the speed
     odometer:str The expression for the odometer, in metres
     tags:str The keys of the tags that each trip carries, separated by commas
     speed:str The expression for the top speed; by default `speed`
@@ -96,7 +96,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::alert_schema
     ended_at!int When `end` became true, or else its last sample
     start!Coordinates? Where the device stood, or its first fix
     end!Coordinates? Its last fix
-    distance_m!num? Its length in metres; 0 if `distance_source` is null. Only behaviour 0.4 gives null instead
+    distance_m!num Its length in metres; 0 if `distance_source` is null
     distance_source:DistanceSource?
     top_speed!num? In the unit that the device reports
     tags:Object The tags that it carries, as they were at its start
@@ -134,7 +134,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::alert_schema
     started_at!int When `begin` became true
     start!Coordinates? Where the device stood, or its first fix
     position!Coordinates? Its last fix so far
-    distance_m!num? Its length so far, in metres; 0 if `distance_source` is null. Only behaviour 0.4 gives null instead
+    distance_m!num Its length so far, in metres; 0 if `distance_source` is null
     distance_source!DistanceSource?
     top_speed!num? In the unit that the device reports
     undated:bool Set if it may be older than its times, which its gateway could not date

@@ -26,9 +26,8 @@ Json open_trips_on_shard(ShardCore& core, const OpenQuery& query) {
       [&](const LaneState& lane) { each_open_trips(lane.devices(), page.first_device(), add); });
   Json trips = Json::array();
   for (const auto& [key, trip] : page.entries()) {
-    const Bytes json =
-        present_trip(open_trip_json(trip, key.device), core.settings().fleet.behaviour);
-    if (auto entry = parse_json(json)) trips.push_back(std::move(*entry));
+    if (auto entry = parse_json(open_trip_json(trip, key.device)))
+      trips.push_back(std::move(*entry));
   }
   return {{"trips", std::move(trips)}, {"next", nullptr}};
 }

@@ -9,7 +9,6 @@
 #include "broker/api/records/record_mirror.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "broker/shard/shard_core.hpp"
-#include "storage/base/features_5.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -54,10 +53,6 @@ awaitable<void> BanKeeper::run(Round round) {
 
 awaitable<bool> BanKeeper::ban_flapping(const FlappingClient* client, Millis duration) {
   const Bytes& client_id = client->client_id;
-  if (const auto usable = require_feature(control_.format().version, feature::bans); !usable) {
-    log_failure(client_id, usable.error().text);
-    co_return false;
-  }
   const Ban ban = ban_of_flapping(*client, control_.wall(), duration);
   Call call{&control_,
             make_request("PUT", write_path({"v1", "internal", "flapping-bans", client_id}),

@@ -5,7 +5,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/config/expression_format.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/net/http/json_fields.hpp"
@@ -69,19 +68,6 @@ NewCommand new_command(const CommandRequest& request, const CommandSender& sende
           now + lifetime,
           request.guard,
           sender};
-}
-
-Result<void> check_format(const CommandRequest& request, FormatVersion version) {
-  if (!request.guard) return {};
-  if (request.guard->for_s != 0) {
-    if (auto fits = require_feature(version, feature::guard_duration); !fits) return fits;
-  }
-  if (auto fits = check_expression_format(request.guard->condition, version); !fits) return fits;
-  const auto condition = StateCondition::parse(request.guard->condition);
-  if (condition && (condition->fields().reads_position() || condition->fields().reads_tags())) {
-    if (auto fits = require_feature(version, feature::zone_and_tag_guards); !fits) return fits;
-  }
-  return request.guard->waits ? require_feature(version, feature::waiting_guards) : Result<void>{};
 }
 
 Result<void> check_device(BytesView device) {

@@ -41,7 +41,6 @@ NewCommand new_command(const CommandRequest& request, const CommandSender& sende
                        StoreMillis now);
 
 // Fails if the command cannot be stored at this format version.
-Result<void> check_format(const CommandRequest& request, FormatVersion version);
 
 // Both become levels of topics, so neither may hold what has a meaning there.
 Result<void> check_device(BytesView device);

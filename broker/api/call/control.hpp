@@ -21,11 +21,11 @@
 #include "broker/api/call/lane_control.hpp"
 #include "broker/api/call/member_facts.hpp"
 #include "broker/api/call/node_facts.hpp"
+#include "broker/config/behaviour.hpp"
 #include "broker/config/sink_grants.hpp"
 #include "broker/mqtt/routing/far_routes.hpp"
 #include "broker/net/http/http_message.hpp"
 #include "cluster/lanes/lane_id.hpp"
-#include "storage/base/behaviour.hpp"
 #include "storage/base/bytes.hpp"
 #include "storage/base/result.hpp"
 #include "storage/tables/definitions_row.hpp"
@@ -97,7 +97,6 @@ class Control {
   virtual void accept_clock() {}
   virtual bool has_synchronized_clock() const { return false; }
   virtual FormatFacts format() const { return {}; }
-  virtual Behaviour behaviour() const { return newest_behaviour; }  // In force on this node.
   virtual std::optional<Behaviour> behaviour_option() const { return std::nullopt; }
   virtual std::uint32_t store_id() const { return 0; }  // For StreamCursor::store.
   virtual awaitable<StoreFacts> store_facts() = 0;

@@ -7,7 +7,6 @@
 
 #include "broker/replication/placement/quorum_checks.hpp"
 #include "cluster/lanes/lane_id.hpp"
-#include "storage/base/behaviour_table.hpp"
 
 namespace naru::broker {
 namespace {
@@ -148,10 +147,8 @@ MemberNumbers list_stop_conflicts(const ReplicationStatus& status,
 
 std::optional<StopObstacle> find_stop_obstacle(const ReplicationStatus& status,
                                                const std::vector<MemberFacts>& members,
-                                               cluster::MemberNumber self, Behaviour behaviour) {
-  const bool counts_drained = applies(behaviour, Difference::drain_counts_drained);
-  const MemberNumbers conflicts =
-      counts_drained ? list_stop_conflicts(status, members, self) : MemberNumbers{};
+                                               cluster::MemberNumber self) {
+  const MemberNumbers conflicts = list_stop_conflicts(status, members, self);
   const std::string lost =
       groups_needing(status, self) == 0 ? "" : describe_lost_majority(status, self);
   if (!conflicts.empty()) {

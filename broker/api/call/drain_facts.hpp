@@ -12,7 +12,6 @@
 
 #include "broker/api/call/member_facts.hpp"
 #include "broker/replication/placement/replication_status.hpp"
-#include "storage/base/behaviour.hpp"
 
 namespace naru::broker {
 
@@ -41,7 +40,7 @@ struct StopObstacle {
 // Returns why this node must not be stopped, or nothing if every majority allows that.
 std::optional<StopObstacle> find_stop_obstacle(const ReplicationStatus& status,
                                                const std::vector<MemberFacts>& members,
-                                               cluster::MemberNumber self, Behaviour behaviour);
+                                               cluster::MemberNumber self);
 // Returns true if this node leads a lane that an undrained replica could lead instead.
 bool can_hand_over_lane(const ReplicationStatus& status, cluster::MemberNumber self);
 

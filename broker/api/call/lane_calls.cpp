@@ -11,7 +11,6 @@ namespace naru::broker {
 namespace {
 
 // A peer that gets this parameter responds with a media type below and a digit for each lane.
-// Releases before 0.4.0 ignore it.
 constexpr BytesView coverage_parameter = "report_lanes";
 constexpr BytesView exact_type = "application/x-naru; lanes=";
 constexpr BytesView inexact_type = "application/x-naru; at-least=";
@@ -169,11 +168,7 @@ awaitable<CoveredReply> ask_leader(const LaneCall* wanted, std::uint16_t node, L
     if (response) covered.response = std::move(*response);
     BytesView type = covered.response.type;
     covered.is_exact = !take_prefix(type, inexact_type);
-    if (!covered.is_exact || take_prefix(type, exact_type)) {
-      covered.lanes = LaneSet{Bytes{type}};
-    } else if (!wanted->body_for) {  // An earlier release, for which this node's view must do.
-      covered.lanes &= group_by_leader(*call.control, lanes)[node];
-    }
+    if (!covered.is_exact || take_prefix(type, exact_type)) covered.lanes = LaneSet{Bytes{type}};
   }
   co_return covered;
 }

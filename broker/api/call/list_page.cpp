@@ -49,8 +49,7 @@ Json add_up(const std::vector<Json>& parts, const char* list,
         continue;
       }
       for (const char* const count : counts) {
-        // A node of an earlier release lacks the newer counts.
-        (*same)[count] = same->value(count, std::uint64_t{0}) + each.value(count, std::uint64_t{0});
+        (*same)[count] = same->at(count).get<std::uint64_t>() + each.at(count).get<std::uint64_t>();
       }
     }
   }

@@ -52,17 +52,10 @@ RequestCaller caller_of(const HttpRequest& request) {
   return caller;
 }
 
-CommandSender sender_of(const HttpRequest& request, FormatVersion version) {
-  const CommandSender sender = caller_of(request).sender;
-  return supports(version, feature::command_senders) ? sender
-                                                     : CommandSender{.ends_at = sender.ends_at};
-}
-
-std::uint64_t request_age(const HttpRequest& request, WallMillis now, FormatVersion version) {
+std::uint64_t request_age(const HttpRequest& request, WallMillis now) {
   std::uint64_t age = age_on_this_node(request);
   const WallMillis arrived_at = caller_of(request).arrived_at;
-  if (arrived_at != 0 && arrived_at < now && supports(version, feature::cluster_time))
-    age = std::max(age, now - arrived_at);
+  if (arrived_at != 0 && arrived_at < now) age = std::max(age, now - arrived_at);
   return age - age % 1000;
 }
 
@@ -105,7 +98,6 @@ std::optional<HttpResponse> use_only_match(const std::vector<ChosenIdMatch>& mat
 }
 
 bool may_have_sent_earlier(const HttpRequest& request, const CommandSender& stored) {
-  static_assert(feature::token_time_range.version >= feature::command_senders.version);
   const RequestCaller caller = caller_of(request);
   return stored.name.empty() && !caller.has_time_range && !caller.sender.mqtt;
 }

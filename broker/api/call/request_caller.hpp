@@ -8,7 +8,6 @@
 
 #include "broker/api/call/call.hpp"
 #include "broker/session/command/command_sender.hpp"
-#include "storage/base/format_version.hpp"
 
 namespace naru::broker {
 
@@ -26,13 +25,10 @@ struct RequestCaller {
 };
 
 RequestCaller caller_of(const HttpRequest& request);
-// Returns the sender to store with a new command or campaign. Below feature::command_senders it has
-// only the time at which the token ends.
-CommandSender sender_of(const HttpRequest& request, FormatVersion version);
 
 // Returns the milliseconds since the request reached the node that the client asked. It counts
 // only whole seconds, because the clocks of two nodes never agree exactly.
-std::uint64_t request_age(const HttpRequest& request, WallMillis now, FormatVersion version);
+std::uint64_t request_age(const HttpRequest& request, WallMillis now);
 
 // Call before a client's request is forwarded.
 void attach_caller(HttpRequest& request, WallMillis now);
@@ -51,8 +47,8 @@ struct ChosenIdMatch {
 // `matches` has the objects whose chosen id is `id`. Replaces `id` if there is
 // one, and returns a refusal if there are several.
 std::optional<HttpResponse> use_only_match(const std::vector<ChosenIdMatch>& matches, Bytes& id);
-// Below feature::command_senders, an id got no suffix. Returns true if the caller may have created
-// an object with this stored sender then, so that the same request repeats it.
+// An id that was stored below format 4 has no suffix. Returns true if the caller may have created
+// an object with this stored sender, so that the same request repeats it.
 bool may_have_sent_earlier(const HttpRequest& request, const CommandSender& stored);
 
 }  // namespace naru::broker

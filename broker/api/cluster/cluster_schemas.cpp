@@ -56,7 +56,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::cluster_sche
     commands!{int} The numbers of `open` and `ended` commands
     listeners![Listener]
     format_version:int The format version in force
-    behaviour:str The release whose defaults apply where releases conflict, such as `0.4`
+    behaviour:str Always `0.5`
     cluster:ClusterState
     bridges:[Bridge]
     sinks:[Sink])"},
@@ -131,8 +131,8 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::cluster_sche
     format_version:int The format version in force
     max_format_version:int The highest that this node allows
     format_held_by:[int] The members that keep the version from rising
-    behaviour:str The behaviour in force on this node
-    behaviour_option:str The behaviour that the configuration file of this node asks for
+    behaviour:str Always `0.5`
+    behaviour_option:str The option `behaviour` of this node, which has no effect
     settings:{str} A digest of each setting that members must share
     problems![str] The problems of the cluster
     own_warnings:[str] The warnings that only this node can see

@@ -172,7 +172,7 @@ Answer own_drain(Call call) {
   std::optional<StopObstacle> obstacle;
   if (const auto status = control->replication()) {
     const std::uint16_t self = own_number(members);
-    obstacle = find_stop_obstacle(*status, members, self, call.control->behaviour());
+    obstacle = find_stop_obstacle(*status, members, self);
     body["catching_up"] = obstacle && obstacle->is_catching_up;
     body["stop_conflicts"] = list_stop_conflicts(*status, members, self);
     body["handed_over"] =

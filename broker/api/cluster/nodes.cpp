@@ -131,7 +131,7 @@ Answer list_nodes(Call call) {
     json["format_version"] = format.version;
     json["max_format_version"] = format.highest;
     json["format_held_by"] = list_format_holders(format, call.control->members());
-    json["behaviour"] = name_of(call.control->behaviour());
+    json["behaviour"] = name_of(behaviour_in_force);
     if (const auto option = call.control->behaviour_option())
       json["behaviour_option"] = name_of(*option);
     json["own_problems"] = facts.own_problems;

@@ -101,8 +101,6 @@ std::string retirement_obstacle(Control& control, const std::vector<MemberFacts>
     return member_label(*absent) +
            " is unreachable; start it, or remove it with naru nodes --forget " +
            member_argument(members, absent->number);
-  if (const auto fits = require_feature(control.format().version, feature::retirement); !fits)
-    return fits.error().text;
   const std::optional<ReplicationStatus> status = control.replication();
   const bool has_heir =
       status ? std::ssize(status->may_lead) > std::ranges::count(status->may_lead, number)
@@ -228,9 +226,6 @@ Answer restart_lost_lanes(Call call) {
     co_return refuse(
         409,
         "this is not a replicated cluster; naru nodes --forget restarts the lanes of a lost node");
-  if (const auto fits = require_feature(call.control->format().version, feature::lane_restart);
-      !fits)
-    co_return refuse(409, fits.error().text);
   if (!awaited_voters(*status).empty() || (status->stuck.empty() && status->has_outage)) {
     co_return refuse(409,
                      "the lanes without a leader may still return; first start or remove the "

@@ -135,7 +135,7 @@ Answer get_status(Call call) {
   Json bridges = co_await std::move(bridging);
   status["warnings"] = cluster_warnings(*call.control, facts);
   status["format_version"] = call.control->format().version;
-  status["behaviour"] = name_of(call.control->behaviour());
+  status["behaviour"] = name_of(behaviour_in_force);
   if (call.control->lanes() != nullptr) status["cluster"] = cluster_json(*call.control);
   status["bridges"] = std::move(bridges);
   auto sinking = ask_sinks(call.control, facts.sinks);

@@ -16,12 +16,14 @@ namespace {
 using Path = std::vector<Bytes>;
 
 awaitable<HttpResponse> answer(std::shared_ptr<const WaitingNode> node, HttpRequest request) {
-  const std::string& awaited = node->awaited;
+  const std::string awaited = node->awaited();
   if (request.path == Path{"v1", "cluster"} && request.method == "POST") {
     const auto founded = node->found();
     if (!founded) co_return refuse(founded.error());
     co_return reply(Json{{"cluster", *founded}}, 201);
   }
+  if (request.method == "DELETE" && request.path.size() == 3 && request.path[1] == "nodes")
+    co_return refuse(node->forget(request.path[2]));
   if (request.method != "GET") co_return refuse(503, awaited);
   if (request.path == Path{"v1", "nodes"}) {
     Json json = nodes_json(node->seen());

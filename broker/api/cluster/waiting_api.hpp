@@ -1,7 +1,7 @@
 // broker/api/cluster/waiting_api.hpp
 //
-// What a node answers over its socket while it belongs to no cluster yet: whom it sees, why it
-// waits, and a way to found a cluster with it alone. Everything else has to wait.
+// What a node answers over its socket while it belongs to no cluster yet, or to an outdated one:
+// whom it sees, why it waits, and the two ways to end the wait. Everything else has to wait.
 //
 // Edge: coroutines on the thread of the HttpServer that has the handler. Owned by that server; the
 // functions are called on the same thread. Bounded by the nodes that are seen.
@@ -19,8 +19,9 @@ namespace naru::broker {
 
 struct WaitingNode {
   std::function<Result<std::string>()> found;  // A cluster; says its name.
+  std::function<Error(BytesView)> forget;      // Stops waiting for that member; says what follows.
   std::function<std::vector<MemberFacts>()> seen;
-  std::string awaited;  // One sentence: for what it waits.
+  std::function<std::string()> awaited;  // For what it waits.
 };
 
 Handler make_waiting_api(WaitingNode node);

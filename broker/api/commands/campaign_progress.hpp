@@ -11,8 +11,7 @@
 namespace naru::broker {
 
 inline constexpr std::size_t campaign_batch_devices = 500;
-// With feature::large_campaign_batches, a step sends to this many. Each lane then gets several
-// commands for one round of replication.
+// A step sends to this many, so each lane gets several commands for one round of replication.
 inline constexpr std::size_t campaign_send_devices = 2'000;
 
 // Returns the place in the list before which devices may get the command.

@@ -8,8 +8,6 @@
 #include "broker/api/commands/campaign_progress.hpp"
 #include "broker/net/http/no_throw.hpp"
 #include "broker/session/leader/record_set.hpp"
-#include "storage/base/behaviour_table.hpp"
-#include "storage/base/features_5.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -19,8 +17,6 @@ using Stage = Campaign::Stage;
 
 constexpr Duration idle_round = Seconds{1}, busy_round = Millis{100}, count_interval = Millis{250};
 constexpr Duration round_without_campaigns = Seconds{10};
-// Keeps the scans of nodes with an earlier release below a percent of a processor.
-constexpr Duration count_time_per_device{10};
 constexpr int quiet_count_factor = 4, ended_count_factor = 200;
 constexpr WallMillis preparation_time = 600'000;
 constexpr std::size_t ended_campaigns_max = 200, ended_devices_max = 2'000'000;
@@ -131,8 +127,7 @@ awaitable<Duration> CampaignRunner::advance(Campaign campaign) {
   auto counting = count(&campaign, pace);
   const bool is_counted = co_await std::move(counting);
   bool has_moved = false;
-  if (applies(control_.behaviour(), Difference::missed_start_aborts) &&
-      has_missed_start(campaign, control_.wall())) {
+  if (has_missed_start(campaign, control_.wall())) {
     campaign.stage = Stage::aborted;
     has_moved = true;
   } else if (campaign.ended_at == 0 && !is_stopped_) {
@@ -160,15 +155,12 @@ awaitable<bool> CampaignRunner::count(Campaign* campaign, Pace* pace) {
   const bool is_changed = before != campaign->counts;
   const bool has_work =
       campaign->is_stopped() ? !is_withdrawn(*campaign) : campaign->sent < end_of_open(*campaign);
-  const Duration interval =
-      std::max(count_interval,
-               count_time_per_device * static_cast<std::int64_t>(is_complete ? counts.scanned : 0));
   if (campaign->ended_at != 0) {
-    pace->count_at = RequestClock::of_thread().now() + interval * ended_count_factor;
+    pace->count_at = RequestClock::of_thread().now() + count_interval * ended_count_factor;
     co_return is_changed;
   }
   pace->count_at = RequestClock::of_thread().now() +
-                   (is_changed || has_work ? interval : interval * quiet_count_factor);
+                   (is_changed || has_work ? count_interval : count_interval * quiet_count_factor);
   if (!is_complete) co_return false;
   if (!has_work && !campaign->has_open_commands() && !awaits_rollout(*campaign)) {
     campaign->ended_at = control_.wall();
@@ -184,8 +176,6 @@ awaitable<bool> CampaignRunner::count(Campaign* campaign, Pace* pace) {
 awaitable<bool> CampaignRunner::send(Campaign* campaign, Pace* pace) {
   if (campaign->rollout && campaign->rollout->is_paused()) co_return false;
   auto allowed = static_cast<std::size_t>(end_of_sent(*campaign) - campaign->sent);
-  if (!supports(control_.format().version, feature::large_campaign_batches))
-    allowed = std::min(allowed, campaign_batch_devices);
   if (const auto rate = static_cast<double>(campaign->plan.rate); rate != 0) {
     const Instant now = RequestClock::of_thread().now();
     const std::chrono::duration<double> elapsed = now - std::exchange(pace->credited_at, now);

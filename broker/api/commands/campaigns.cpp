@@ -313,7 +313,7 @@ Answer post_campaign(Call call) {
   if (!call.control->takes_commands()) co_return refuse(409, commands_are_off);
   auto request = parse_campaign(call.request.body);
   if (!request) co_return refuse(request.error());
-  const CommandSender sender = sender_of(call.request, call.control->format().version);
+  const CommandSender sender = caller_of(call.request).sender;
   auto choosing = choose_campaign_id(&call, &*request, sender);
   const std::optional<Bytes> id = co_await std::move(choosing);
   if (!id) co_return not_committed();

@@ -175,6 +175,7 @@ Answer answer_command_call(Control* control, Json call) {
   if (text("op") == "select")
     return visit_lanes(control, call, {{"ids", Json::array()}},
                        selector(text("pattern"), text("condition")));
+  // A node of release 0.5.0 requires `scanned`.
   return visit_lanes(control, call, {{"counts", CommandCounts{}.by_state}, {"scanned", 0u}},
                      counter(text("id")));
 }
@@ -200,7 +201,6 @@ awaitable<CommandCounts> count_commands(Control* control, Bytes id) {
   const LaneReplies replies = co_await std::move(calling);
   CommandCounts counts{.gaps = replies.gaps};
   for (const Json& answer : replies.bodies()) {
-    counts.scanned += answer.at("scanned").get<std::uint64_t>();
     for (std::size_t state = 0; state < command_state_count; ++state)
       counts.by_state[state] += answer.at("counts").at(state).get<std::uint64_t>();
   }

@@ -27,16 +27,13 @@ awaitable<std::optional<std::vector<Bytes>>> select_devices(Control* control, By
 
 struct CommandCounts {
   std::vector<std::uint64_t> by_state = std::vector<std::uint64_t>(command_state_count);
-  // How many devices were visited to count. Only nodes with an earlier release visit any.
-  std::uint64_t scanned = 0;
   LaneGaps gaps{};
 };
 // Counts the commands with this id of all devices. REQUIRES: is_campaign_command(id).
 awaitable<CommandCounts> count_commands(Control* control, Bytes id);
 
 struct CommandBatch {
-  // `withdraw` cancels a command unless its device has acknowledged it. The last two need
-  // feature::rollouts.
+  // `withdraw` cancels a command unless its device has acknowledged it.
   enum class Action : std::uint8_t { read, send, withdraw, pause, resume };
   Action action = Action::read;
   Bytes id;

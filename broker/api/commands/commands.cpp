@@ -159,7 +159,7 @@ Answer post_command(Call call) {
   if (const auto checked = check_device(device); !checked) co_return refuse(checked.error());
   const auto wanted = parse_command(call.request.body);
   if (!wanted) co_return refuse(wanted.error());
-  const CommandSender sender = sender_of(call.request, call.control->format().version);
+  const CommandSender sender = caller_of(call.request).sender;
   const Result<Bytes> id =
       wanted->id.empty() ? Result<Bytes>{new_command_id()} : own_id(sender, wanted->id);
   if (!wanted->id.empty() && sender.is_limited) {
@@ -172,7 +172,7 @@ Answer post_command(Call call) {
   if (!id) co_return refuse(id.error());
   const WallMillis wall = call.control->wall();
   const StoreMillis now = call.control->store_now();
-  const std::uint64_t age = request_age(call.request, wall, call.control->format().version);
+  const std::uint64_t age = request_age(call.request, wall);
   NewCommand command = new_command(*wanted, sender, wall - age, now - std::min(now, age));
   command.device = device;
   command.id = *id;

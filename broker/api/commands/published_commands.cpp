@@ -12,7 +12,6 @@
 #include "broker/text/hex.hpp"
 #include "broker/text/json/json_object_writer.hpp"
 #include "broker/text/utf8.hpp"
-#include "storage/base/features_5.hpp"
 #include "storage/base/options.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -150,18 +149,11 @@ awaitable<CommandAnswer> PublishedCommands::answer(
   }
   request->abandoned = [this] { return is_stopped_; };
   CommandAnswer answer;
-  // The request has an id, so it can be repeated while its lane changes its leader. A new cluster
-  // also reaches its format version in that time.
+  // The request has an id, so it can be repeated while its lane changes its leader.
   for (int attempt = 0; attempt < attempts_max && !is_stopped_; ++attempt) {
     if (attempt != 0) {
       auto pausing = Patience::pause(retry_moments);
       co_await std::move(pausing);
-    }
-    const auto usable = require_feature(control_.format().version, feature::published_commands);
-    if (!usable) {
-      answer = {ReasonCode::implementation_specific_error, usable.error().text};
-      if (control_.format().highest > control_.format().version) continue;
-      break;
     }
     Answer posting = api_(*request);
     const HttpResponse response = co_await std::move(posting);

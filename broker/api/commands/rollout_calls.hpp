@@ -1,6 +1,6 @@
 // broker/api/commands/rollout_calls.hpp
 //
-// The lane call that judges the devices of a rollout. It needs feature::rollouts.
+// The lane call that judges the devices of a rollout.
 //
 //   judge: id, explains, healthy, report_within_s, devices
 //   answer: outcomes, each [health, reason, acted, online]

@@ -1,7 +1,7 @@
 // broker/api/commands/sender_calls.hpp
 //
 // Finds and cancels the commands of one sender in the whole fleet. Each call scans the ledgers of
-// all lanes, a few at a time. They need feature::command_senders.
+// all lanes, a few at a time.
 //
 // Coroutines on shard 0.
 #pragma once

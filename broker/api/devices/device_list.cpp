@@ -326,12 +326,8 @@ Json merge_devices(const std::vector<Json>& parts, const Query& query) {
         wanted.order, each.at("id").get_ref<const Bytes&>(), each.at("connected").get<bool>(),
         seen.is_null() ? 0 : seen.get<WallMillis>(), each.at("queued").get<std::uint64_t>());
   };
-  Json page =
-      ListPage{"devices", cursor_of, wanted.limit, std::less{}, tags_and_signals_bytes}.merge(
-          parts);
-  // A node of an earlier release sends no tags.
-  for (Json& each : page.at("devices")) each.emplace("tags", Json::object());
-  return page;
+  return ListPage{"devices", cursor_of, wanted.limit, std::less{}, tags_and_signals_bytes}.merge(
+      parts);
 }
 
 }  // namespace naru::broker

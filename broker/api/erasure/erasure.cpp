@@ -15,7 +15,6 @@
 #include "broker/session/context/device_names.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/date_alone.hpp"
-#include "storage/base/behaviour_table.hpp"
 #include "storage/base/limits.hpp"
 #include "storage/base/log.hpp"
 #include "storage/kv/kv_store.hpp"
@@ -63,7 +62,7 @@ Result<storage::ErasureScope> read_erasure_scope(const HttpRequest& request) {
   return scope;
 }
 
-// Removes `all` from the request, because a node of an earlier release would refuse it. Returns
+// Removes `all` from the request, because the node that it is forwarded to refuses it. Returns
 // nothing if the request has none.
 Result<std::optional<bool>> take_all_parameter(HttpRequest& request) {
   if (!request.query.contains("all")) return std::optional<bool>{};
@@ -122,17 +121,15 @@ HttpResponse report_erasure(const storage::ErasureScope& scope, Json answer,
 
 }  // namespace
 
-std::optional<HttpResponse> check_erasure(Call& call) {
-  HttpRequest& request = call.request;
+std::optional<HttpResponse> check_erasure(HttpRequest& request) {
   const Result<std::optional<bool>> all = take_all_parameter(request);
   if (!all) return refuse(all.error());
   const auto scope = read_erasure_scope(request);
   if (!scope) return refuse(scope.error());
-  const bool is_implied = !applies(call.control->behaviour(), Difference::erasure_needs_all);
   if (!scope->is_whole() && all->value_or(false))
     return refuse(400,
                   "all=true contradicts from and to, so omit one or the other; nothing was erased");
-  if (scope->is_whole() && !all->value_or(is_implied))
+  if (scope->is_whole() && !all->value_or(false))
     return refuse(
         400, "an erasure needs from and to, or all=true for the whole device; nothing was erased");
   if (scope->any_key && !request.grant.devices.empty() && request.grant.devices != "*")
@@ -194,11 +191,7 @@ Answer answer_erasure_peer(Call call) {
   const std::vector<LaneId> lanes = co_await std::move(erasing);
   HttpResponse response;
   response.type = "application/octet-stream";
-  if (call.request.query.contains("report")) {
-    encode_fields(PeerErasure{lanes, search.report()}, response.body);
-  } else {
-    encode_fields(lanes, response.body);
-  }
+  encode_fields(PeerErasure{lanes, search.report()}, response.body);
   co_return response;
 }
 

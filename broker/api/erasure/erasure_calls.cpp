@@ -67,21 +67,19 @@ awaitable<bool> erase_in_all_lanes(Control* control, RecordSearch* search, Erasu
   auto erasing = erase_in_led_lanes(control, search);
   const std::vector<LaneId> own = co_await std::move(erasing);
   for (const LaneId lane : own) left.reset(lane);
-  // A peer of an earlier release would not search that lane.
+  // The erasure of the device's rows has relied on leading its lane.
   if (left[cluster::lane_of(search->scope().device)]) co_return false;
   report->add(search->report());
-  const bool has_report = supports(control->format().version, feature::measurement_times);
   Call call = Call{control, {}}.derive("POST", "/v1/internal/erasures",
                                        storage::encode_row(search->scope()));
-  if (has_report) set_parameter(call.request, "report", "true");
+  set_parameter(call.request, "report", "true");  // A node of release 0.5.0 needs it.
   // A leader omits a lane whose commit has failed, so that lane gets a second attempt.
   for (int attempt = 0; attempt < 2 && left.any(); ++attempt) {
     auto calling = call_lanes({.call = call, .serve = answer_erasure_peer, .lanes = left});
     const LaneReplies replies = co_await std::move(calling);
     for (const LaneReplies::Part& part : replies.parts) {
       PeerErasure answer;
-      if (!(has_report ? decode_fields(part.body, answer) : decode_fields(part.body, answer.lanes)))
-        continue;
+      if (!decode_fields(part.body, answer)) continue;
       const LaneSet before = left;
       for (const LaneId lane : answer.lanes) left.reset(lane);
       if (left != before) report->add(answer.report);

@@ -19,8 +19,7 @@ awaitable<std::optional<bool>> erase_everywhere(Control* control, RecordSearch* 
 // stream records.
 awaitable<std::vector<std::uint16_t>> erase_in_led_lanes(Control* control, RecordSearch* search);
 
-// The answer to POST /v1/internal/erasures?report=true, which needs feature::measurement_times.
-// Without the parameter, the answer is `lanes` alone.
+// The answer to POST /v1/internal/erasures.
 struct PeerErasure {
   std::vector<std::uint16_t> lanes;
   ErasureReport report{};

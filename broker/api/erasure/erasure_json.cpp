@@ -92,7 +92,6 @@ void add_erasure_json(Json& answer, const Json& other) {
     sum = sum.get<std::uint64_t>() + count.get<std::uint64_t>();
   };
   if (other.value("known", false)) answer["known"] = true;
-  if (!other.contains("erased")) return;  // From a node of an earlier release.
   for (const auto& each : answer["erased"].items())
     add(each.value(), other.at("erased").at(each.key()));
   Json& left = answer["left"];

@@ -5,7 +5,7 @@
 
 namespace naru::broker {
 
-std::optional<HttpResponse> check_erasure(Call& call);
+std::optional<HttpResponse> check_erasure(HttpRequest& request);
 Answer erase_device(Call call);
 Answer answer_erasure_peer(Call call);
 

@@ -9,7 +9,6 @@
 #include "broker/api/records/record_mirror.hpp"
 #include "broker/fleet/firmware/lane_firmware.hpp"
 #include "broker/shard/shard_core.hpp"
-#include "storage/base/features_5.hpp"
 
 namespace naru::broker {
 
@@ -25,8 +24,7 @@ Answer answer_ticket_call(Control* control, Json call) {
 awaitable<Result<DownloadedFile>> find_download(Control* control, RecordMirror* mirror,
                                                 std::vector<Bytes> path) {
   const Error denied{Errc::not_found, "this address is not valid, or no longer; ask for a new one"};
-  const bool has_ticket = path.size() == 2 && path[0] == download_path &&
-                          supports(control->format().version, feature::rollouts);
+  const bool has_ticket = path.size() == 2 && path[0] == download_path;
   const std::optional<LaneId> lane = has_ticket ? lane_of_ticket(path[1]) : std::nullopt;
   if (!lane) co_return denied;
   const Json call{{"op", "ticket"}, {"ticket", path[1]}};

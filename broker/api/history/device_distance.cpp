@@ -33,17 +33,16 @@ Result<const CompiledDefinition*> choose_trip(const AlertSet* set, BytesView dev
                "there is no trip '" + Bytes{name.substr(0, 80)} + "'; see naru trip list"};
 }
 
-std::shared_ptr<const AlertSet> compile_usual_trip(Behaviour behaviour) {
+std::shared_ptr<const AlertSet> compile_usual_trip() {
   const std::array trips{TripDefinition{.name = "drive", .begin = "speed > 5", .for_ms = 300'000}};
-  return AlertSet::compile({}, trips, {}, {behaviour}).value();
+  return AlertSet::compile({}, trips).value();
 }
 
-Result<DistancePlan> plan_distance(ShardCore& core, DistanceQuery query, BytesView trip_name,
-                                   Behaviour behaviour) {
+Result<DistancePlan> plan_distance(ShardCore& core, DistanceQuery query, BytesView trip_name) {
   const FleetSettings& fleet = core.settings().fleet;
   const auto trip = choose_trip(fleet.alerts.get(), query.device, trip_name);
   if (!trip) return trip.error();
-  query.set = *trip != nullptr ? fleet.alerts->with_only(**trip) : compile_usual_trip(behaviour);
+  query.set = *trip != nullptr ? fleet.alerts->with_only(**trip) : compile_usual_trip();
   query.zones = fleet.zones;
   const DeviceTable& table = core.lanes().lane(cluster::lane_of(query.device)).devices();
   const auto copy_row = [&](DeviceRowKind kind) {
@@ -119,9 +118,8 @@ Answer get_device_distance(Call call) {
   query.range = {search->times.from, search->times.to};
   query.now = now;
   Question<Result<DistancePlan>> question =
-      [query, name = text_parameter(call.request.query, "trip"),
-       behaviour = call.control->behaviour()](ShardCore& core) {
-        return plan_distance(core, query, name, behaviour);
+      [query, name = text_parameter(call.request.query, "trip")](ShardCore& core) {
+        return plan_distance(core, query, name);
       };
   auto asking = ask<Result<DistancePlan>>(call.control, call.control->shard_of(query.device),
                                           std::move(question));

@@ -12,7 +12,6 @@
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/json/json_object_writer.hpp"
 #include "broker/text/take_until.hpp"
-#include "storage/base/behaviour_table.hpp"
 #include "storage/base/options.hpp"
 
 namespace naru::broker {
@@ -33,12 +32,9 @@ Result<std::vector<Bytes>> parse_history_signals(BytesView list) {
   return names;
 }
 
-Result<TrackLayout> parse_track_layout(const Query& query, Behaviour behaviour) {
-  const auto flag = [&](BytesView name) -> Result<bool> {
-    if (!text_parameter(query, name).empty()) return flag_parameter(query, name);
-    return applies(behaviour, Difference::annotated_tracks);
-  };
-  const Result<bool> segments = flag("segments"), flags = flag("flags");
+Result<TrackLayout> parse_track_layout(const Query& query) {
+  const Result<bool> segments = flag_parameter(query, "segments");
+  const Result<bool> flags = flag_parameter(query, "flags");
   if (!segments) return segments.error();
   if (!flags) return flags.error();
   return TrackLayout{*segments, *flags};
@@ -98,7 +94,7 @@ struct LogShortfall {
 };
 
 LogShortfall find_shortfall(ShardCore& core, BytesView device, const DeviceLog& log,
-                            QueryTimes times, Behaviour behaviour) {
+                            QueryTimes times) {
   const DeviceTable& table = core.lanes().lane(cluster::lane_of(device)).devices();
   LogShortfall shortfall;
   const LeftOutSamples left_out = committed_left_out(table, device);
@@ -106,8 +102,7 @@ LogShortfall find_shortfall(ShardCore& core, BytesView device, const DeviceLog& 
     shortfall.left_out = left_out;
   if (&log != &device_trips) return shortfall;
   const AlertSet* const set = core.settings().fleet.alerts.get();
-  if (set != nullptr && applies(behaviour, Difference::left_out_only_ways) &&
-      is_counted_by_odometers(table, device, *set, {times.from, times.to}))
+  if (set != nullptr && is_counted_by_odometers(table, device, *set, {times.from, times.to}))
     shortfall.left_out.reset();
   const Result<DeviceState> state = decode_state(table.find({DeviceRowKind::state, device}));
   const WallMillis newest = state ? newest_time(state->reported.leaves(), UINT64_MAX) : 0;
@@ -148,10 +143,9 @@ Answer list_device_log(Call call, const DeviceLog* log) {
   if (scan) {
     scan->next = after.value_or(0);
     scan->may_be_trimmed &= scan->next < scan->first;  // Or else an earlier page has warned.
-    DeviceRecordVisitor visit = [page, log, behaviour = call.control->behaviour()](
-                                    const auto&, const storage::MessageView& message) {
+    DeviceRecordVisitor visit = [page, log](const auto&, const storage::MessageView& message) {
       if (log != &device_trips) return page->add(message.payload);
-      return page->add(present_trip(message.payload, behaviour));
+      return page->add(present_trip(message.payload));
     };
     auto scanning = scan_device(call.control, std::move(*scan), std::move(visit),
                                 Patience{call.request, device_scan_seconds});
@@ -161,9 +155,8 @@ Answer list_device_log(Call call, const DeviceLog* log) {
     if (progress->end != ScanProgress::End::complete)
       next = '"' + std::to_string(progress->next) + '"';
   }
-  Question<LogShortfall> about_late = [device, log, range = *times,
-                                       behaviour = call.control->behaviour()](ShardCore& core) {
-    return find_shortfall(core, device, *log, range, behaviour);
+  Question<LogShortfall> about_late = [device, log, range = *times](ShardCore& core) {
+    return find_shortfall(core, device, *log, range);
   };
   auto counting =
       ask<LogShortfall>(call.control, call.control->shard_of(device), std::move(about_late));
@@ -213,13 +206,11 @@ Answer get_device_track(Call call) {
   const Bytes name = text_parameter(call.request.query, "format");
   const TrackFormat* const format = find_track_format(name.empty() ? "geojson" : BytesView{name});
   if (format == nullptr) co_return refuse(400, "format must be geojson, gpx or csv");
-  const Behaviour behaviour = call.control->behaviour();
-  const auto layout = parse_track_layout(call.request.query, behaviour);
+  const auto layout = parse_track_layout(call.request.query);
   if (!layout) co_return refuse(layout.error());
   // A file is kept, so it is thinned only if it must be.
   NumberRange range = history_points;
-  if (format->name != "geojson" && applies(behaviour, Difference::long_track_files))
-    range.fallback = history_points_max;
+  if (format->name != "geojson") range.fallback = history_points_max;
   const auto points = number_parameter(call.request.query, "points", range);
   if (!points) co_return refuse(points.error());
 

@@ -35,15 +35,14 @@ Question<RuleSchema> schema_question(const Bytes& rule_name) {
   };
 }
 
-Warnings rule_warnings(const Bytes& name, BytesView json, const RuleSchema& schema,
-                       Behaviour behaviour) {
+Warnings rule_warnings(const Bytes& name, BytesView json, const RuleSchema& schema) {
   Json options = parse_json(json).value_or(Json{});
   for (const char* const key : {"payload", "proto", "proto_descriptor_set", "proto_message"})
     options.erase(key);  // Compiling a schema would hold up this thread.
   auto rule = parse_rule_definition(name, dump(options));
   if (!rule) return {};
   rule->schema = schema;
-  Warnings warnings = doubts_about_schema(*rule, behaviour);
+  Warnings warnings = doubts_about_schema(*rule);
   std::ranges::move(doubts_about(*rule), std::back_inserter(warnings));
   return warnings;
 }
@@ -105,7 +104,7 @@ awaitable<Warnings> warn_of_definition(Control* control, Bytes kind, Bytes name,
   if (kind == storage::rule_kind) {
     auto finding = ask<RuleSchema>(control, 0, schema_question(name));
     const RuleSchema schema = co_await std::move(finding);
-    co_return rule_warnings(name, json, schema, control->behaviour());
+    co_return rule_warnings(name, json, schema);
   }
   if (kind == storage::acl_kind) co_return acl_warnings(*control, name, json);
   if (kind == storage::zone_kind) co_return zone_warnings(*control, name);

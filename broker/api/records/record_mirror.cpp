@@ -49,11 +49,9 @@ awaitable<HttpResponse> answer_with_changes(Control* control, std::uint64_t sinc
             {"count", changes->count},
             {"deleted", changes->deleted},
             {"records", Json::array()}};
-  // Earlier releases do not know `more`. Only rules with a schema are large enough to need it.
-  const bool can_cut = supports(control->format().version, feature::rule_options);
   PageBudget budget;
   for (const RecordSet::Entry& each : changes->entries) {
-    if (can_cut && budget.is_spent()) {
+    if (budget.is_spent()) {
       body["more"] = true;
       break;
     }
@@ -215,8 +213,7 @@ awaitable<std::vector<std::uint16_t>> RecordMirror::announce_change() {
           call_node(&control_, member.number,
                     make_request("POST", "/v1/internal/records/refresh", {}, peer_timeout_s));
       const HttpResponse response = co_await std::move(calling);
-      // A release without this route has no copy.
-      has_change = response.status == 200 || response.status == 404;
+      has_change = response.status == 200;
     }
     if (!has_change) missing.push_back(member.number);
   }

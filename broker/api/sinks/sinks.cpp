@@ -51,7 +51,6 @@ Json source_json(const SourceFacts& source) {
   json["lag"] = source.lag;
   json["published"] = source.counters.published;
   json["dead_letters"] = source.counters.buried;
-  // Not "lost" as for sinks: a node of an earlier release fails to merge that field of a source.
   json["lost_records"] = source.counters.lost;
   return json;
 }
@@ -83,7 +82,7 @@ void add_part(Json& sink, const Json& part) {
       std::max(sink.at("lag_s").get<std::uint64_t>(), part.at("lag_s").get<std::uint64_t>());
 }
 
-// Below format version 3, or while the record set is unavailable, only the reachable nodes get it.
+// While the record set is unavailable, only the reachable nodes get it.
 Answer set_paused(Call call, bool paused) {
   const Bytes& sink = call.request.path[2];
   if (!call.control->pause_sink(sink, paused)) {
@@ -91,8 +90,7 @@ Answer set_paused(Call call, bool paused) {
   }
   Json answer{{"name", sink}, {"paused", paused}};
   if (is_local(call.request)) co_return reply(answer);
-  if (call.control->lanes() != nullptr &&
-      supports(call.control->format().version, feature::stored_sink_pause)) {
+  if (call.control->lanes() != nullptr) {
     Call inner = call.derive("POST", write_path({"v1", "internal", "sink-pauses", sink}),
                              dump(Json{{"paused", paused}, {"at", call.control->wall()}}));
     Answer storing = call_lane(std::move(inner), Bytes{RecordSet::key}, store_sink_pause);
@@ -161,7 +159,6 @@ Json merge_sinks(const std::vector<Json>& parts, const Query&) {
   Json merged = parts.front();
   for (std::size_t i = 1; i < parts.size(); ++i) {
     for (const char* const list : {"sinks", "sources"}) {
-      if (!parts[i].contains(list)) continue;  // A node of an earlier release.
       for (const Json& part : parts[i].at(list)) {
         for (Json& one : merged.at(list)) {
           if (one.at("name") == part.at("name")) add_part(one, part);

@@ -65,7 +65,6 @@ DiskUsers users_in(const DiskSurvey& survey) {
   return users;
 }
 
-// A node of an earlier release lists none.
 void add_users_of_node(DiskUsers& users, BytesView body) {
   const Json store = parse_json(body).value_or(Json{});
   if (!store.contains("largest_users")) return;

@@ -56,7 +56,7 @@ Answer test_rule(Call call) {
   message.sender = client_id;
   message.topic = topic;
   message.payload = payload;
-  const auto verdict = try_rule(*rule, nullptr, message, call.control->behaviour());
+  const auto verdict = try_rule(*rule, nullptr, message);
   co_return verdict ? reply(verdict_json(*verdict)) : refuse(verdict.error());
 }
 

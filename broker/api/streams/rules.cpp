@@ -66,7 +66,7 @@ std::vector<Bytes> working_rules(ShardCore& core) {
     if (!rule.name.empty() && rule.input.problem.empty() && !engine.is_disabled(place))
       names.push_back(rule.name);
   }
-  for (const Bytes& id : redriving_bridges(core.settings())) names.push_back(bridge_note(id));
+  for (const Bytes& id : core.settings().bridge_clients) names.push_back(bridge_note(id));
   return names;
 }
 

@@ -73,10 +73,7 @@ awaitable<StreamState> ask_cluster_state(Control* control, Bytes target, StreamC
     auto calling = call_lanes({Call{control, {}}.derive("GET", target), list_stream_lanes});
     const LaneReplies replies = co_await std::move(calling);
     StreamState state = state_of_replies(replies);
-    // A node of an earlier release can omit a lane that it was believed to lead.
-    const bool is_doubtful =
-        is_ahead(reader, state.spans) || state.gaps.lanes != replies.gaps.lanes;
-    if (is_confirming || !is_doubtful || !control->replication()) co_return state;
+    if (is_confirming || !is_ahead(reader, state.spans) || !control->replication()) co_return state;
     if (!doubt) doubt.emplace(HttpRequest{}, leader_wait_seconds);
     auto pausing = Patience::pause(10);
     co_await std::move(pausing);

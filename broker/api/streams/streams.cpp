@@ -57,15 +57,11 @@ Result<Start> parse_start(BytesView stream, BytesView from) {
   return Start{Start::Kind::cursor, 0, *cursor};
 }
 
-Result<WallMillis> parse_end_time(const Control& control, const Query& query, const Start& start,
-                                  bool as_events) {
+Result<WallMillis> parse_end_time(const Query& query, const Start& start, bool as_events) {
   auto to = query_time(query, "to", UINT64_MAX);
   if (!to || !query.contains("to")) return to;
   if (as_events) return Error{Errc::invalid, "to cannot be used with server-sent events; omit it"};
   if (*to < start.since) return Error{Errc::invalid, "from must not be after to"};
-  // A node of an earlier release would ignore it.
-  const auto fits = require_feature(control.format().version, feature::stream_read_end);
-  if (!fits && !query.contains("local")) return Error{Errc::busy, fits.error().text};
   return to;
 }
 
@@ -218,7 +214,7 @@ Answer read_records(Call call) {
   StreamState state = co_await std::move(asking);
   if (!exists(*call.control, wish.name, state)) co_return no_such_stream(wish.name);
   if (!start) co_return refuse(start.error());
-  const auto to = parse_end_time(*call.control, query, *start, as_events);
+  const auto to = parse_end_time(query, *start, as_events);
   if (!to) co_return refuse(to.error());
   request.to = *to;
   const bool skips = start->kind == Start::Kind::latest || start->kind == Start::Kind::time;

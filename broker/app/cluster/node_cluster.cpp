@@ -9,6 +9,7 @@
 #include "broker/api/cluster/waiting_api.hpp"
 #include "broker/app/cluster/incarnation.hpp"
 #include "broker/config/cluster_keys.hpp"
+#include "broker/text/parse_number.hpp"
 #include "cluster/net/addresses.hpp"
 #include "cluster/net/name_lookup.hpp"
 #include "cluster/net/who_is_at.hpp"
@@ -52,14 +53,15 @@ std::vector<cluster::SealKey> seal_keys(const std::vector<Bytes>& secrets) {
   return keys;
 }
 
-// The same on every node that has the same list.
-std::uint64_t digest_of(const ClusterConfig& config) {
+// The same on every node that has the same list, and would create the same format.
+std::uint64_t digest_of(const ClusterConfig& config, FormatVersion format) {
   std::vector<std::string> members;
   for (const HostPort& each : config.members) members.push_back(to_string(each));
   std::ranges::sort(members);
   Bytes text = config.name;
   for (const std::string& each : members) text += '\n' + each;
   if (config.founds_replicated()) text += "\nreplicated";
+  text += "\nformat " + std::to_string(format);
   return std::uint64_t{crc32c(text)} << 32 | crc32c(text + '\n');
 }
 
@@ -136,8 +138,7 @@ NodeCluster::~NodeCluster() { stop(); }
 
 // ---- start -------------------------------------------------------------------------------------
 
-Result<void> NodeCluster::start(std::uint64_t node, std::optional<FormatVersion> data,
-                                bool is_rolled_back) {
+Result<void> NodeCluster::start(const Start& start) {
   auto keys = read_cluster_keys(config_.key_file);
   if (!keys) return keys.error();
   keys_ = std::move(*keys);
@@ -149,7 +150,7 @@ Result<void> NodeCluster::start(std::uint64_t node, std::optional<FormatVersion>
       !cluster::move::decode_kept(row_.moving, moving)) {
     return unreadable(places_.directory + "/cluster", kept_);
   }
-  self_ = node_id(node);
+  self_ = node_id(start.node);
   if (kept_.joined && kept_.joined->find(self_) == nullptr) {  // The store is a new one.
     // Two such nodes would found an empty cluster beside the one that has their data.
     may_found_ = !kept_.joined->is_replicated();
@@ -168,12 +169,14 @@ Result<void> NodeCluster::start(std::uint64_t node, std::optional<FormatVersion>
                                       "move this node's data directory aside"};
     }
   }
-  if (!kept_.joined) own_data_ = data;
-  awaited_ = may_found_ ? awaited_by(config_, own_data_.has_value()) : Bytes{awaits_former_cluster};
+  own_data_ = start.has_data && !kept_.joined;
+  founding_format_ = start.format;
+  awaited_ = may_found_ ? awaited_by(config_, own_data_) : Bytes{awaits_former_cluster};
   const bool is_to_join = config_.members.size() > 1 || !config_.seeds.empty();
   if (own_data_ && is_to_join && config_.members.size() != 1 && !is_founder(places_.directory))
     return has_data_of_its_own();
-  const Incarnation next = choose_incarnation(row_.incarnation, is_rolled_back, clock_.wall());
+  const Incarnation next =
+      choose_incarnation(row_.incarnation, start.is_rolled_back, clock_.wall());
   std::this_thread::sleep_for(next.wait);
   row_.incarnation = next.number;
   const auto written = write_cluster_row(places_.directory, row_);  // Before it seals anything.
@@ -229,10 +232,10 @@ void NodeCluster::begin() {
   gossip_->start(cluster_, self_, row_.incarnation, here_, rng_.fork());
   const cluster::Founding::Settings settings{{self_, here_},
                                              config_.name,
-                                             digest_of(config_),
+                                             digest_of(config_, founding_format_),
                                              static_cast<std::uint16_t>(places),
                                              config_.founds_replicated(),
-                                             own_data_.value_or(base_format_version)};
+                                             founding_format_};
   founding_ =
       std::make_unique<cluster::Founding>(settings, std::move(kept_), rng_.fork(), clock_.now());
   if (places == 1 || is_founder(places_.directory)) founding_->found_alone();
@@ -240,11 +243,13 @@ void NodeCluster::begin() {
       {{"name", config_.name}, {"node", to_text(self_)}, {"address", to_text(here_)}});
   if (!cluster_.is_nobody()) join(cluster_);
   carry_out();
-  if (!founding_->directory()) {
-    door_ =
-        std::make_unique<HttpServer>(context_, places_.api_socket,
-                                     make_waiting_api({[this] { return found_alone(); },
-                                                       [this] { return members(); }, awaited_}));
+  if (directory() == nullptr) {
+    door_ = std::make_unique<HttpServer>(
+        context_, places_.api_socket,
+        make_waiting_api({.found = [this] { return found_alone(); },
+                          .forget = [this](BytesView number) { return upgrade_without(number); },
+                          .seen = [this] { return members(); },
+                          .awaited = [this] { return awaited_; }}));
     const auto opened = door_->start();
     if (!opened) log(Severity::warning, "cannot be asked", {{"why", opened.error().text}});
   }
@@ -284,6 +289,32 @@ Result<std::string> NodeCluster::found_alone() {
   }
   carry_out();
   return config_.name;
+}
+
+// ---- while its cluster is outdated -------------------------------------------------------------
+
+void NodeCluster::note_awaited_members() {
+  if (!founding_->awaits_upgrade()) return;
+  std::string nodes;
+  for (const MemberNumber each : founding_->awaited_members())
+    nodes.append(nodes.empty() ? "node " : ", node ").append(std::to_string(each));
+  std::string awaited =
+      "the cluster has format version " + std::to_string(founding_->directory()->format_version) +
+      ", and starts once all members run this release. Upgrade " + nodes +
+      " too, or go back; see upgrades.md. For a node that is lost, run naru nodes --forget NUMBER";
+  if (nodes.empty() || awaited == awaited_) return;
+  log(Severity::notice, "waiting for the cluster", {{"name", config_.name}, {"why", awaited}});
+  const std::lock_guard lock{mutex_};
+  awaited_ = std::move(awaited);
+}
+
+// Only a running cluster can check what a removal would lose.
+Error NodeCluster::upgrade_without(BytesView number) {
+  if (!founding_->upgrade_without(parse_number<MemberNumber>(number).value_or(0)))
+    return {Errc::unavailable, awaited_};
+  asio::post(context_, [this] { carry_out(); });
+  return {Errc::unavailable, "the cluster will start without node " + Bytes{number} +
+                                 ", which is still a member; repeat this command once it runs"};
 }
 
 void NodeCluster::stop() {

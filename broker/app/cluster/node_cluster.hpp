@@ -56,9 +56,14 @@ class NodeCluster final : public cluster::PeersHost, private PeerCoreHost, priva
   NodeCluster(const ClusterConfig& config, Places places, NodeClock& clock, SharedRoutes& routes);
   ~NodeCluster() override;
 
-  // `data` is the format version of the store's sessions and streams, if it has any. Such a node
-  // joins no cluster unless it is a member already.
-  Result<void> start(std::uint64_t node, std::optional<FormatVersion> data, bool is_rolled_back);
+  struct Start {
+    std::uint64_t node = 0;
+    // Set if the store has sessions or streams. Such a node joins no cluster unless it is a member.
+    bool has_data = false;
+    bool is_rolled_back = false;
+    FormatVersion format = format_version_min;  // Of a cluster that this node creates.
+  };
+  Result<void> start(const Start& start);
   // Empty: gives_up() said so, which is asked a few times a second.
   std::optional<cluster::Directory> wait_until_member(const std::function<bool()>& gives_up);
   const cluster::NodeId& self() const { return self_; }
@@ -75,7 +80,7 @@ class NodeCluster final : public cluster::PeersHost, private PeerCoreHost, priva
   void stop();
 
   void send(Place place, std::uint32_t losses, std::vector<Hop>& hops, StoreMillis now) {
-    core_.send(place, losses, hops, now, format_version());
+    core_.send(place, losses, hops, now);
   }
   void ask(MemberNumber member, passed::Request request, NodeCalls::Told told);
   std::vector<MemberFacts> members() const;
@@ -97,6 +102,8 @@ class NodeCluster final : public cluster::PeersHost, private PeerCoreHost, priva
   Result<void> listen();
   void begin();
   Result<std::string> found_alone();
+  Error upgrade_without(BytesView number);
+  void note_awaited_members();
   void make_peers();
   void join(const cluster::ClusterId& cluster);
   void tell_seeds();
@@ -167,11 +174,11 @@ class NodeCluster final : public cluster::PeersHost, private PeerCoreHost, priva
   cluster::NodeId self_;
   cluster::ClusterId cluster_;
   cluster::Address listens_at_, here_;  // The latter is where the others reach it.
-  std::unique_ptr<HttpServer> door_;    // While it belongs to no cluster.
+  std::unique_ptr<HttpServer> door_;    // While directory() is null.
   // Set if it has data from before the cluster. Then it joins nobody: most would be out of reach.
-  std::optional<FormatVersion> own_data_;
+  bool own_data_ = false;
+  FormatVersion founding_format_ = format_version_min;
   bool may_found_ = true;  // False if its cluster has the data of a store that it has lost.
-  std::string awaited_;
   std::optional<cluster::GossipSocket> gossip_;
   std::unique_ptr<cluster::Peers> peers_;
   std::unique_ptr<cluster::Founding> founding_;
@@ -191,6 +198,7 @@ class NodeCluster final : public cluster::PeersHost, private PeerCoreHost, priva
   mutable std::mutex mutex_;  // Also guards the outbox of core_.
   std::condition_variable changed_;
   std::optional<cluster::Directory> joined_;
+  std::string awaited_;  // Why the node waits. Only the cluster's thread changes it.
   std::vector<MemberFacts> facts_;
   std::thread thread_;
 };

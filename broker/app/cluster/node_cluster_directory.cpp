@@ -89,7 +89,7 @@ void NodeCluster::carry_out() {
 
 const cluster::Directory* NodeCluster::directory() const {
   const auto& joined = founding_->directory();
-  return joined ? &*joined : nullptr;
+  return joined && !joined->is_outdated() ? &*joined : nullptr;
 }
 
 void NodeCluster::on_peer_directory(const NodeId& node, cluster::Directory directory) {
@@ -106,6 +106,9 @@ void NodeCluster::on_directory(const cluster::Directory& directory) {
   if (cluster_ != directory.cluster) {
     asio::post(context_, [this, id = directory.cluster] { join(id); });
   }
+  facts_changed_ = true;
+  finder_.know(directory, self_);
+  if (directory.is_outdated()) return;
   clock_.join(directory.find(self_)->number);
   core_.settle_clock(directory);
   door_.reset();  // Its path is the node's from now on.
@@ -114,8 +117,6 @@ void NodeCluster::on_directory(const cluster::Directory& directory) {
     joined_ = directory;
   }
   changed_.notify_all();
-  facts_changed_ = true;
-  finder_.know(directory, self_);
   switch (core_.on_directory(directory)) {
     case DirectoryOutcome::not_serving: return;
     // Whoever has seen lanes arrive may ask for the next move at once.

@@ -35,6 +35,7 @@ void NodeCluster::on_time() {
     carry_out();
   }
   if (now >= core_.liveness().recheck_at()) follow_members();
+  note_awaited_members();
   watch_strangers(now);
   calls_.on_time(now);
   if (replication_ != nullptr) replication_->set_room(host_->disk_room());

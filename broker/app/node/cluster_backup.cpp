@@ -211,10 +211,6 @@ awaitable<Result<void>> ClusterBackup::write(std::string directory) {
 awaitable<Result<BackupTold>> ClusterBackup::take(std::string directory) {
   if (members_.empty())
     co_return Error{Errc::busy, "this node is not in a cluster; use naru store backup"};
-  const auto version = static_cast<FormatVersion>(manifest_.format);
-  if (const auto fits = require_feature(version, feature::cluster_backup); !fits)
-    co_return Error{Errc::busy,
-                    fits.error().text + "; until then, use naru store backup on each node"};
   auto trying = attempt(directory);
   Result<BackupTold> taken = co_await std::move(trying);
   // With three members, two have each acknowledged retained message. So one can be left out.

@@ -8,7 +8,6 @@
 #include "broker/config/shared_settings.hpp"
 #include "cluster/lanes/replica_plan.hpp"
 #include "storage/base/log.hpp"
-#include "storage/tables/behaviour_record.hpp"
 
 namespace naru::broker {
 
@@ -57,11 +56,13 @@ Result<void> ClusterMembership::join(const Config& config, const NodeStore& stor
   cluster = std::make_unique<NodeCluster>(
       config.cluster, NodeCluster::Places{config.persistence_location, config.api_socket}, clock,
       routes);
-  const auto data =
-      has_lane_rows(*store.look) ? std::optional{store.node.format_version()} : std::nullopt;
-  brings_nothing = !data && !has_cluster_file(config.persistence_location);
-  auto started =
-      cluster->start(store.node.node, data, store.last_run.rollback == Rollback::anything);
+  const bool has_data = has_lane_rows(*store.look);
+  const FormatVersion allowed = FormatKeeper::highest_allowed(config);
+  auto started = cluster->start(
+      {.node = store.node.node,
+       .has_data = has_data,
+       .is_rolled_back = store.last_run.rollback == Rollback::anything,
+       .format = has_data ? std::max(allowed, store.node.format_version()) : allowed});
   if (!started) return started;
   directory = cluster->wait_until_member(is_stop_signal_pending);
   if (!directory) return Error{Errc::unavailable, "stopped before joining a cluster"};
@@ -69,16 +70,6 @@ Result<void> ClusterMembership::join(const Config& config, const NodeStore& stor
   member = directory->find(cluster->self())->number;
   log(Severity::notice, "member of the cluster", {{"name", directory->name}, {"number", member}});
   return {};
-}
-
-void ClusterMembership::start_behaviour(const Config& config, const NodeStore& store,
-                                        const storage::Definitions& stored) const {
-  const std::optional<Behaviour> copy = storage::find_behaviour(stored);
-  const bool has_never_run = store.last_run.until == 0 && !copy;
-  behaviour->start({.option = config.behaviour,
-                    .stored = copy,
-                    .format = cluster ? cluster->format_version() : store.node.format_version(),
-                    .is_new = brings_nothing || has_never_run});
 }
 
 const storage::KvStore& ClusterMembership::reader_of(const NodeStore& store) const {
@@ -107,7 +98,7 @@ Result<void> ClusterMembership::open_replicas(const Config& config, NodeStore& s
         static_cast<std::size_t>(std::min<std::uint64_t>(own.log_bytes, config.memory_limit / 8));
   }
   replication = std::make_unique<NodeReplication>(cluster->context(), own, store, routes, shards);
-  store.node.note_raft_logs();  // FormatKeeper::start() stores the row.
+  store.node.is_replica = true;  // FormatKeeper::start() stores the row.
   return replication->recovery().read(*store.look, *directory, store.node.incarnation);
 }
 

@@ -1,7 +1,6 @@
 // broker/app/node/cluster_membership.hpp
 //
-// ClusterMembership is a node's place in its cluster. For a single node only `behaviour` and
-// `format` are set.
+// ClusterMembership is a node's place in its cluster. For a single node only `format` is set.
 //
 // Filled in by Node::start() before any shard runs, and then read on any thread.
 #pragma once
@@ -20,13 +19,10 @@ namespace naru::broker {
 
 struct ClusterMembership {
   // Does nothing unless the configuration has a cluster section. Otherwise blocks until this node
-  // is a member. Returns Errc::unavailable if SIGTERM or SIGINT arrives first.
+  // is a member of a cluster whose format version it writes. Returns Errc::unavailable if SIGTERM
+  // or SIGINT arrives first.
   Result<void> join(const Config& config, const NodeStore& store, NodeClock& clock,
                     SharedRoutes& routes);
-
-  // `stored` are the node's stored definitions. REQUIRES: join() has succeeded.
-  void start_behaviour(const Config& config, const NodeStore& store,
-                       const storage::Definitions& stored) const;
 
   // Reads the Raft logs, if the cluster is replicated. REQUIRES: join() has succeeded.
   Result<void> open_replicas(const Config& config, NodeStore& store, SharedRoutes& routes,
@@ -48,15 +44,13 @@ struct ClusterMembership {
   // Call when the configuration and its access files have been loaded.
   void use_settings(const Config& config) const;
 
-  std::unique_ptr<BehaviourKeeper> behaviour = std::make_unique<BehaviourKeeper>();
-  std::unique_ptr<FormatKeeper> format = std::make_unique<FormatKeeper>(*behaviour);
+  std::unique_ptr<FormatKeeper> format = std::make_unique<FormatKeeper>();
   std::unique_ptr<NodeCluster> cluster;
   std::unique_ptr<SettingsWatch> settings;
   std::unique_ptr<LaneCarrier> carrier;
   std::unique_ptr<NodeReplication> replication;  // Null unless the cluster is replicated.
   std::optional<cluster::Directory> directory;   // As it was at the start.
   MemberNumber member = 0;                       // This node's number.
-  bool brings_nothing = false;  // Set if it has joined at this start, and had no data before.
 };
 
 }  // namespace naru::broker

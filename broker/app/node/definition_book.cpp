@@ -74,7 +74,7 @@ DefinitionBook::Changes DefinitionBook::use_records(const storage::Definitions& 
       changes.has_config |= kind != storage::zone_kind || named_zones_.contains(name) ||
                             merged_.definitions.zones().is_in_file(name);
     } else if (kind != storage::user_kind && kind != storage::acl_kind &&
-               kind != storage::ban_kind) {
+               kind != storage::ban_kind && kind != storage::setting_kind) {
       return;
     }
     json != nullptr ? stored_.put(key, *json) : stored_.erase(key);

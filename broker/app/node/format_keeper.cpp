@@ -22,16 +22,29 @@ void log_format_raised(FormatVersion version) {
 
 }  // namespace
 
+Result<void> FormatKeeper::check_option(const Config& config, FormatVersion stored) {
+  if (std::max<unsigned>(stored, config.max_format_version) >= format_version_min) return {};
+  return Error{Errc::invalid,
+               "the store has format version " + std::to_string(stored) +
+                   ", and this release must raise it to " + std::to_string(format_version_min) +
+                   ", which cannot be undone. Back up the store and remove max_format_version, or "
+                   "start the earlier release"};
+}
+
+FormatVersion FormatKeeper::highest_allowed(const Config& config) {
+  return std::max(static_cast<FormatVersion>(config.max_format_version), format_version_min);
+}
+
 void FormatKeeper::start(const Config& config, NodeStore& store, NodeCluster* cluster) {
   cluster_ = cluster;
   const FormatVersion stored = store.node.format_version();
-  facts_.highest = static_cast<FormatVersion>(config.max_format_version);
+  facts_.highest = highest_allowed(config);
   facts_.version =
       cluster != nullptr ? cluster->format_version() : std::max(stored, facts_.highest);
-  if (facts_.version > facts_.highest) {
+  if (facts_.version > config.max_format_version) {
     log(Severity::warning, "format_version_not_held",
         {{"version", unsigned{facts_.version}},
-         {"reason", "it is already above max_format_version, and never falls"}});
+         {"reason", "it is above max_format_version, because it is at least 5 and never falls"}});
   }
   if (facts_.version > stored && store.node.incarnation > 1) log_format_raised(facts_.version);
   store.node.raise_format(facts_.version);
@@ -41,21 +54,7 @@ void FormatKeeper::start(const Config& config, NodeStore& store, NodeCluster* cl
 
 awaitable<void> FormatKeeper::advance(Control* control) {
   if (std::exchange(is_advancing_, true)) co_return;
-  if (cluster_ != nullptr) {
-    auto raising = raise_version(control);
-    co_await std::move(raising);
-  }
-  // While the version can rise, a new cluster would get a record that it does not need.
-  if (!facts_.can_rise() && behaviour_.needs_record(facts_.version)) {
-    auto agreeing = behaviour_.agree(control, facts_.version);
-    const bool is_agreed = co_await std::move(agreeing);
-    static_cast<void>(is_agreed);
-  }
-  is_advancing_ = false;
-}
-
-// A new cluster is not green before its version has risen, so the steps follow each other quickly.
-awaitable<void> FormatKeeper::raise_version(Control* control) {
+  // The status is not green before the version has risen, so the steps follow each other quickly.
   for (const Patience patience{HttpRequest{}, 1}; facts_.version < format_version_max;) {
     const FormatVersion agreed = cluster_->format_version();
     auto step = agreed > facts_.version ? mark_store(control, agreed) : ask_members(control);
@@ -64,6 +63,7 @@ awaitable<void> FormatKeeper::raise_version(Control* control) {
     auto pausing = Patience::pause(5);
     co_await std::move(pausing);
   }
+  is_advancing_ = false;
 }
 
 awaitable<void> FormatKeeper::ask_members(Control* control) {
@@ -71,26 +71,18 @@ awaitable<void> FormatKeeper::ask_members(Control* control) {
   std::vector<MemberNumber> supporters, others;
   FormatVersion common = facts_.highest;
   bool is_held = false;
-  std::vector<MemberNumber> without_behaviour;  // They run an earlier release.
   for (const MemberFacts& member : members) {
-    FormatVersion highest = member.state == "self" ? facts_.highest : base_format_version;
+    FormatVersion highest = member.state == "self" ? facts_.highest : format_version_min;
     if (member.linked) {
       auto asking = get_from_node(control, member.number, "/v1/nodes");
       const Json answer = co_await std::move(asking);
-      highest = answer.value("max_format_version", base_format_version);
+      highest = answer.value("max_format_version", format_version_min);
       is_held = is_held || (!answer.empty() && highest <= facts_.version);
-      if (!answer.contains("behaviour")) without_behaviour.push_back(member.number);
     }
     common = std::min(common, highest);
     (highest > facts_.version ? supporters : others).push_back(member.number);
   }
-  if (others.empty()) {
-    auto agreeing = behaviour_.agree(control, common);
-    const bool keeps_behaviour = co_await std::move(agreeing);
-    if (keeps_behaviour) cluster_->raise_format(common, std::move(supporters));
-    if (!keeps_behaviour) others = std::move(without_behaviour);
-    is_held = !others.empty();
-  }
+  if (others.empty()) cluster_->raise_format(common, std::move(supporters));
   facts_.held_by = std::move(others);
   facts_.is_held = is_held;
   facts_.has_asked = !members.empty();

@@ -17,7 +17,6 @@
 #include "broker/app/store/scrubber.hpp"
 #include "broker/app/store/space_keeper.hpp"
 #include "broker/app/store/store_verifier.hpp"
-#include "storage/base/behaviour_table.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -153,16 +152,14 @@ void Housekeeper::do_round(std::uint64_t round) {
   if (rules_.refresh() || has_waited) {
     post_to_all(shards_, [rules = rules_.snapshot()](ShardCore& core) { core.use_rules(rules); });
   }
-  resources_.check_disk(membership_.behaviour->in_force());
+  resources_.check_disk();
   resources_.outlook().tick(shards_[0]->context(), control_, membership_.replication != nullptr,
                             clock_.now());
   resources_.meter().sample(clock_.now(), threads_.committer->stats().commit_times);
   store_.log_guard.check(*store_.kv);
   key_sets_.tick();
   if (round % backup_scan_rounds == 1) status_.backup_watch.request_scan(clock_.wall());
-  if (round % certificate_check_rounds == 0 &&
-      applies(membership_.behaviour->in_force(), Difference::tls_files_watched))
-    reloader_.check_certificates();
+  if (round % certificate_check_rounds == 0) reloader_.check_certificates();
   if (!config_.cluster.name.empty() && round % rule_sync_rounds == 1) {
     boost::asio::co_spawn(shards_[0]->context(), follow_rules(&control_), boost::asio::detached);
   }
@@ -180,7 +177,7 @@ void Housekeeper::do_round(std::uint64_t round) {
     boost::asio::co_spawn(shards_[0]->context(), membership_.settings->compare(&control_),
                           boost::asio::detached);
   }
-  if (membership_.cluster || membership_.behaviour->needs_record(store_.node.format_version())) {
+  if (membership_.cluster) {
     boost::asio::co_spawn(shards_[0]->context(), membership_.format->advance(&control_),
                           boost::asio::detached);
   }
@@ -223,9 +220,6 @@ void Housekeeper::watch_clock(std::uint64_t round) {
 }
 
 void Housekeeper::store_clock_trust(std::uint64_t round) {
-  const FormatVersion version =
-      membership_.cluster ? membership_.cluster->format_version() : store_.node.format_version();
-  if (!supports(version, feature::cluster_time)) return;
   store_.clock_keeper.store_trust(read_clocks(round), clock_.peers_hold_commands(), clock_.leads(),
                                   clock_shards_);
 }

@@ -7,13 +7,12 @@
 #include <future>
 #include <random>
 
-#include <boost/asio/co_spawn.hpp>
 #include <boost/asio/post.hpp>
-#include <boost/asio/use_future.hpp>
 
 #include "broker/api/ca/device_registry.hpp"
 #include "broker/api/metrics/sys_topics.hpp"
 #include "broker/app/cluster/cluster_file.hpp"
+#include "broker/app/node/behaviour_warning.hpp"
 #include "broker/app/node/restored_retained.hpp"
 #include "broker/app/store/node_retention.hpp"
 #include "broker/config/bridge_setup.hpp"
@@ -24,7 +23,6 @@
 #include "broker/start/lane_start.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "cluster/lanes/lane_places.hpp"
-#include "storage/base/behaviour_table.hpp"
 #include "storage/base/log.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -118,7 +116,7 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
   if (config.profile == Profile::pi) settings.state_log_bytes = 2'048;
   // The housekeeper wakes every shard sooner anyway.
   if (config.profile == Profile::pi && !membership_.cluster) settings.idle_sweep = Millis{1'200};
-  settings.may_defer_writes = can_defer_writes(config_, store_);
+  settings.may_defer_writes = can_defer_writes(config_);
   settings.max_keep_alive_s = config.max_keepalive;
   settings.limits = client_limits(config);
   settings.limits.node_memory = resources_.memory().limit();
@@ -152,7 +150,6 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
   settings.fleet.streams.reserves_topics =
       catalog->alert_set && !catalog->alert_set->alerts().empty();
   settings.fleet.are_definitions_confirmed = catalog->is_confirmed;
-  settings.fleet.behaviour = config.behaviour_or_newest();
   settings.fleet.firmware_url = config_.firmware_url;
   settings.fleet.fills_job_urls = config_.firmware_job_urls;
   add_command_settings(config, settings.fleet);
@@ -168,14 +165,12 @@ Result<void> Node::start() {
   auto step =
       look_at_store(config_, clock_.system(), has_replicas_elsewhere(config_.persistence_location),
                     store_, variation_.file_system);
+  if (step) step = FormatKeeper::check_option(config_, store_.node.format_version());
   if (step) step = membership_.join(config_, store_, clock_, routes_);
   if (step) step = membership_.open_replicas(config_, store_, routes_, shards_);
   if (step) step = load_rules_and_access();
   if (!step) return step;
   membership_.format->start(config_, store_, membership_.cluster.get());
-  // A single node's version has risen now, and no longer implies the behaviour that it had.
-  if (!membership_.cluster)
-    store_.first_rows.append(reloader_.update_stored(store_.node.format_version()));
   // Raft counts on what a replica has acknowledged.
   if (membership_.replication) config_.durability = storage::Durability::synced;
   membership_.use_settings(config_);
@@ -188,7 +183,7 @@ Result<void> Node::start() {
   threads_.copier = start_thread("naru-backup");
   access_.start();
   start_shards();
-  resources_.check_disk(membership_.behaviour->in_force());
+  resources_.check_disk();
   if (membership_.cluster) serve_cluster(*recovered);
   step = start_pipeline();
   if (step) step = start_listeners();
@@ -205,7 +200,7 @@ Result<void> Node::load_rules_and_access() {
   gate_.set_secret(store_.secret);
   const auto definitions = storage::read_definitions(*store_.look);
   if (!definitions) return definitions.error();
-  membership_.start_behaviour(config_, store_, definitions->definitions);
+  warn_of_old_behaviour(config_.behaviour, definitions->definitions, store_.node.format_version());
   return reloader_.start(*definitions, membership_.replication != nullptr);
 }
 
@@ -283,10 +278,9 @@ void Node::start_committer(std::uint64_t first_journal_number) {
     options.gather_max = config_.commit_interval + Millis{5};
     options.lazy_max = std::max<Duration>(options.lazy_max, options.gather);
   }
-  if (can_defer_writes(config_, store_)) {
+  if (can_defer_writes(config_)) {
     options.admit_deferred = [this](const storage::Batch& batch) {
-      return applies(membership_.behaviour->in_force(), Difference::qos0_writes_deferred) &&
-             admit_deferred(config_, store_, batch);
+      return admit_deferred(config_, store_, batch);
     };
   }
   options.add_rows = [this](storage::Batch& batch) {
@@ -407,9 +401,6 @@ Result<void> Node::start_listeners() {
   const auto serving = api_.start(config_, listeners_, gate_, shards_, control_);
   if (!serving) return serving;
   asio::io_context& first = shards_[0]->context();
-  membership_.behaviour->use_mirror(api_.mirror());
-  if (!membership_.cluster)  // Its first client gets the behaviour of the option.
-    asio::co_spawn(first, membership_.format->advance(&control_), asio::use_future).wait();
   for (const OpenListener& each : listeners_) {
     for (std::size_t shard = 0; shard < shards_.size() && each.http_protocol.empty(); ++shard) {
       const int fd = each.sockets[shard];

@@ -99,10 +99,6 @@ awaitable<ReloadOutcome> NodeControl::reload() {
   auto reloading =
       run_on(node_.threads.reader.get(), [this, outcome] { *outcome = reloader_.reload(); });
   co_await std::move(reloading);
-  if (!node_.membership.cluster) {  // A cluster changes its behaviour once the members agree.
-    auto advancing = node_.membership.format->advance(this);
-    co_await std::move(advancing);
-  }
   // The response promises that the reload is in effect, so wait until every shard has applied it.
   auto waiting = run_on_all([](ShardCore&) {});
   co_await std::move(waiting);
@@ -149,10 +145,8 @@ awaitable<bool> NodeControl::use_definitions(std::shared_ptr<const storage::Defi
     if (!is_current && replication()) co_return false;  // Only there must a peer be running.
   }
   auto rows = std::make_shared<storage::Batch>();
-  auto applying =
-      run_on(node_.threads.reader.get(), [this, rows, records, version = format().version] {
-        *rows = reloader_.use_definitions(*records, version);
-      });
+  auto applying = run_on(node_.threads.reader.get(),
+                         [this, rows, records] { *rows = reloader_.use_definitions(*records); });
   co_await std::move(applying);
   if (!rows->empty()) {
     auto committing = commit(0, [rows](ShardCore& core, std::uint64_t request) {

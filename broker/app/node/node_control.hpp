@@ -58,9 +58,8 @@ class NodeControl final : public Control {
   void accept_clock() override { node_.clock.accept(); }
   bool has_synchronized_clock() const override { return is_clock_synchronised(); }
   FormatFacts format() const override { return node_.membership.format->facts(); }
-  Behaviour behaviour() const override { return node_.membership.behaviour->in_force(); }
   std::optional<Behaviour> behaviour_option() const override {
-    return node_.membership.behaviour->option();
+    return reloader_.behaviour_option();
   }
   std::uint32_t store_id() const override;
   awaitable<StoreFacts> store_facts() override;

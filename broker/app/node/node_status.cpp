@@ -93,7 +93,6 @@ std::vector<std::string> gather_own_problems(const NodeStatus& node,
 
 bool awaits_member_names(const NodeStatus& node) {
   return !node.config.cluster.node_name.empty() && node.store.node.incarnation == 1 &&
-         node.config.max_format_version != base_format_version &&
          are_names_pending(node.membership.members(), node.clock.uptime());
 }
 
@@ -104,8 +103,7 @@ void add_pending_changes(const NodeStatus& node, std::vector<std::string>& probl
   }
   if (problems.empty() && node.membership.format->facts().can_rise()) {
     problems.emplace_back(
-        "the members have not agreed on a format version yet, so alerts and other features are "
-        "off; this takes a few seconds");
+        "the members have not agreed on a format version yet; this takes a few seconds");
   }
 }
 
@@ -139,8 +137,6 @@ std::vector<std::string> NodeStatus::own_warnings(const NodeFacts& facts) const 
   if (membership.has_other_replicas())
     std::ranges::move(describe_set_aside(store, true), std::back_inserter(warnings));
   if (const std::string text = store.log_guard.warning(); !text.empty()) warnings.push_back(text);
-  if (const std::string text = membership.behaviour->warning(membership.members()); !text.empty())
-    warnings.push_back(text);
   if (const std::string text = resources.outlook().warning(); !text.empty())
     warnings.push_back(text);
   if (store.missing_messages != 0)

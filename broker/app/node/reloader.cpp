@@ -27,7 +27,8 @@ Result<void> Reloader::start(const storage::StoredDefinitions& stored, bool is_r
     targets_.rules.set_wait(can_serve_alone ? RuleBook::Wait::briefly
                                             : RuleBook::Wait::until_loaded);
   }
-  use_behaviour(targets_.membership.behaviour->in_force());
+  behaviour_option_ = in_force_.behaviour;
+  definitions_.use(definitions_.merge_with(in_force_));
   definitions_.use_records(stored.definitions, in_force_);
   use_alerts(false);
   auto rules = targets_.rules.prepare(merged());
@@ -53,16 +54,10 @@ Result<void> Reloader::check_definition(BytesView kind, const Bytes& name, Bytes
   return definitions_.check(kind, name, json, in_force_);
 }
 
-storage::Batch Reloader::use_definitions(const storage::Definitions& records,
-                                         FormatVersion version) {
+storage::Batch Reloader::use_definitions(const storage::Definitions& records) {
   const std::lock_guard lock{mutex_};
   targets_.sinks.use_pauses(records);
-  DefinitionBook::Changes changes = definitions_.use_records(records, in_force_);
-  const Behaviour behaviour = targets_.membership.behaviour->use_records(records);
-  if (behaviour != in_force_.behaviour) {
-    use_behaviour(behaviour);
-    changes.has_config = true;
-  }
+  const DefinitionBook::Changes changes = definitions_.use_records(records, in_force_);
   review_connections(targets_.gate.use_definitions(definitions_.stored()));
   if (changes.has_config || changes.has_zones || !alerts()->is_confirmed) {
     use_alerts(true);
@@ -77,20 +72,9 @@ storage::Batch Reloader::use_definitions(const storage::Definitions& records,
       log(Severity::warning, "definition_conflict", {{"text", problem}});
   }
   definitions_.publish_problems(targets_.gate.definition_problems());
-  targets_.membership.behaviour->on_applied(behaviour);
   targets_.sinks.end_wait();
   if (targets_.rules.end_wait(RuleBook::Wait::until_loaded)) distribute(targets_.rules.snapshot());
-  return update_stored(version);
-}
-
-storage::Batch Reloader::update_stored(FormatVersion version) {
-  return stored_.update(targets_.membership.behaviour->add_to(definitions_.stored(), version),
-                        version);
-}
-
-void Reloader::use_behaviour(Behaviour behaviour) {
-  in_force_.behaviour = behaviour;
-  definitions_.use(definitions_.merge_with(in_force_));
+  return stored_.update(definitions_.stored());
 }
 
 void Reloader::use_alerts(bool is_confirmed) {
@@ -157,7 +141,6 @@ ReloadOutcome Reloader::read_and_apply() {
     return outcome;
   }
   Config next = merge_reloadable(in_force_, read.config, outcome.problems);
-  next.behaviour = in_force_.behaviour;
   NodeCluster* const cluster = targets_.membership.cluster.get();
   std::vector<Bytes> cluster_keys;
   if (cluster != nullptr) {
@@ -186,7 +169,7 @@ ReloadOutcome Reloader::read_and_apply() {
   report(open_secrets(next));
   report(targets_.gate.warnings());
   in_force_ = std::move(next);
-  targets_.membership.behaviour->use_option(read.config.behaviour);
+  behaviour_option_ = in_force_.behaviour;
   for (const DefinitionConflict& each : with_next.conflicts)
     outcome.problems.push_back("defined through the API: " + each.error.text);
   definitions_.use(std::move(with_next));

@@ -7,6 +7,7 @@
 // Any thread but a shard's; changes run one at a time. Owned by Node.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <mutex>
 #include <string>
@@ -69,19 +70,17 @@ class Reloader {
   // Does not wait for a change in progress, so a shard may call it.
   std::shared_ptr<const AlertCatalog> alerts() const { return alerts_.catalog(); }
   storage::Definitions definition_problems() const { return definitions_.problems(); }  // The same.
+  std::optional<Behaviour> behaviour_option() const { return behaviour_option_; }       // The same.
   bool has_user(BytesView name) const { return targets_.gate.has_user(name); }
   // Returns why the definition KIND/NAME cannot be set, or be deleted if `json` is empty.
   Result<void> check_definition(BytesView kind, const Bytes& name, BytesView json) const;
   // Applies the definitions among these records. Returns the changes of the node's stored copy.
-  storage::Batch use_definitions(const storage::Definitions& records, FormatVersion version);
-  // Returns only those changes. Call it after start(), before there are shards.
-  storage::Batch update_stored(FormatVersion version);
+  storage::Batch use_definitions(const storage::Definitions& records);
   DefinitionRows& stored_definitions() { return stored_; }
 
  private:
   // Returns the configuration in force. REQUIRES: mutex_ is held.
   const Config& merged() const { return definitions_.merged().config; }
-  void use_behaviour(Behaviour behaviour);  // Merges the configuration anew.
   void use_alerts(bool is_confirmed);
   void review_connections(AccessChanges::Affected affected) const;
   ReloadOutcome read_and_apply();
@@ -95,8 +94,9 @@ class Reloader {
   mutable std::mutex mutex_;
   DefinitionBook definitions_;
   DefinitionRows stored_;
-  // As it was read at the start, with the changes of all reloads and the behaviour in force.
+  // As it was read at the start, with the changes of all reloads.
   Config in_force_;
+  std::atomic<std::optional<Behaviour>> behaviour_option_;  // A copy of that in in_force_.
   AlertBook alerts_;
   const Clock& clock_;
   Targets targets_;

@@ -2,9 +2,8 @@
 
 namespace naru::broker {
 
-void ResourceWatch::check_disk(Behaviour behaviour) {
+void ResourceWatch::check_disk() {
   const std::lock_guard lock{mutex_};
-  disk_.use_behaviour(behaviour);
   if (disk_.look()) notify_shards();
 }
 

@@ -26,7 +26,7 @@ class ResourceWatch {
         outlook_(config, disk_),
         memory_(config.memory_limit) {}
 
-  void check_disk(Behaviour behaviour);
+  void check_disk();
   // Notices only that there is less space, so calling it after every commit cannot cause flapping.
   void check_disk_for_less();
   void check_memory();

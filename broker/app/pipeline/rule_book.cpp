@@ -36,26 +36,21 @@ Result<RuleBook::Change> RuleBook::prepare(const Config& config) const {
   for (std::size_t place = 0; place < entries_.size(); ++place) {
     if (!entries_[place].config.name.empty()) removed.emplace(entries_[place].config.name, place);
   }
-  const Behaviour behaviour = config.behaviour_or_newest();
   for (const RuleConfig& each : config.rules) {
     const auto old = removed.find(each.name);
-    const Entry* const same = old != removed.end() && entries_[old->second].config == each
-                                  ? &entries_[old->second]
-                                  : nullptr;
-    if (same != nullptr && (same->behaviour == behaviour || each.to != state_stream)) {
+    if (old != removed.end() && entries_[old->second].config == each) {
       removed.erase(old);
       continue;
     }
-    Entry& entry = change.added.emplace_back(same != nullptr ? *same : Entry{});
+    Entry& entry = change.added.emplace_back();
     entry.config = each;
-    entry.behaviour = behaviour;
-    if (same == nullptr && !each.lookup.empty()) {
+    if (!each.lookup.empty()) {
       entry.table_written = written(each.lookup);
       const auto table = read_table(each);
       if (!table) return Error{table.error().code, "rule " + each.name + ": " + table.error().text};
       entry.table = *table;
     }
-    auto rule = make_rule(text_of(each, entry.table.get(), behaviour));
+    auto rule = make_rule(text_of(each, entry.table.get()));
     if (!rule) return rule.error();
     entry.rule = std::move(*rule);
   }

@@ -34,7 +34,6 @@ class RuleBook {
     Rule rule;
     std::filesystem::file_time_type table_written{};
     LookupTableRef table;
-    Behaviour behaviour = newest_behaviour;  // For which the rule was compiled.
   };
   struct Change {
     std::vector<Entry> added;

@@ -78,7 +78,7 @@ std::optional<ClusterManifest> ClusterManifest::parse(BytesView text) {
   std::ranges::sort(lanes);
   const bool is_whole = lanes.size() == cluster::lane_count && lanes.back() < cluster::lane_count &&
                         std::ranges::adjacent_find(lanes) == lanes.end();
-  if (!is_whole || manifest.format < feature::cluster_backup.version) return std::nullopt;
+  if (!is_whole || manifest.format < stored_since::cluster_backups) return std::nullopt;
   return manifest;
 }
 

@@ -12,8 +12,7 @@ void DefinitionRows::start(const storage::StoredDefinitions& stored, bool must_m
   must_rewrite_ = must_mark && !stored.is_stored;
 }
 
-storage::Batch DefinitionRows::update(const storage::Definitions& definitions,
-                                      FormatVersion version) {
+storage::Batch DefinitionRows::update(const storage::Definitions& definitions) {
   using storage::Family;
   storage::Batch batch;
   const auto write = [&batch](const Bytes& key, const Bytes* json) {
@@ -22,18 +21,14 @@ storage::Batch DefinitionRows::update(const storage::Definitions& definitions,
   };
   definitions.each_change_since(std::exchange(written_, definitions), write);
   const bool must_rewrite = must_rewrite_.exchange(false);
-  const bool wants_own_rows = supports(version, feature::definition_rows);
-  if (!must_rewrite && (batch.empty() || (wants_own_rows && has_own_rows_))) return batch;
+  if (!must_rewrite && (batch.empty() || has_own_rows_)) return batch;
 
   batch.clear();
-  has_own_rows_ = wants_own_rows;
-  if (wants_own_rows) {
-    batch.erase_range(Family::meta, storage::definition_row_prefix, storage::definition_rows_end);
-    definitions.each_change_since({}, write);
-  }
-  const storage::DefinitionsRow single =
-      storage::single_row_of(wants_own_rows ? storage::Definitions{} : definitions);
-  batch.put(Family::meta, storage::definitions_key, storage::encode_row(single));
+  has_own_rows_ = true;
+  batch.erase_range(Family::meta, storage::definition_row_prefix, storage::definition_rows_end);
+  definitions.each_change_since({}, write);
+  batch.put(Family::meta, storage::definitions_key,
+            storage::encode_row(storage::DefinitionsRow{true, {}}));
   return batch;
 }
 

@@ -1,15 +1,13 @@
 // broker/app/store/definition_rows.hpp
 //
-// DefinitionRows decides what a node writes to keep its stored copy of the definitions current.
-// With feature::definition_rows that is one row for each changed definition. Without the feature it
-// is the single row that has them all.
+// DefinitionRows decides what a node writes to keep its stored copy of the definitions current: one
+// row for each changed definition. The first change also replaces the single row of an old store.
 //
 // No IO. One call of update() at a time; its batches must be committed in order. Owned by Reloader.
 #pragma once
 
 #include <atomic>
 
-#include "storage/base/format_version.hpp"
 #include "storage/kv/batch.hpp"
 #include "storage/tables/definitions_row.hpp"
 
@@ -20,7 +18,7 @@ class DefinitionRows {
   // If `must_mark` is set and the store has no copy, even an empty copy is written.
   void start(const storage::StoredDefinitions& stored, bool must_mark);
   // Returns the changes that make the stored copy equal to `definitions`. They may be empty.
-  storage::Batch update(const storage::Definitions& definitions, FormatVersion version);
+  storage::Batch update(const storage::Definitions& definitions);
 
   // Call it when a batch could not be committed. Any thread.
   void on_commit_failed() { must_rewrite_ = true; }

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "storage/base/behaviour_table.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -63,9 +62,7 @@ DiskWatch::Usage DiskWatch::measure_usage() {
   lacks_inodes_ = space->lacks_inodes;
   if (space->lacks_inodes) return {100, 100};
   const std::uint64_t size = space->used + space->free;
-  const bool counts_bytes =
-      has_default_thresholds_ && applies(behaviour_, Difference::free_bytes_count);
-  const std::uint64_t guarded = counts_bytes ? guarded_size(size) : size;
+  const std::uint64_t guarded = has_default_thresholds_ ? guarded_size(size) : size;
   headroom_ = static_cast<std::int64_t>(space->free) -
               static_cast<std::int64_t>(guarded / 100) * (100 - streams_);
   return {used_percent(size, space->free), used_percent(guarded, space->free)};

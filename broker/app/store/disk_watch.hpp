@@ -7,7 +7,7 @@
 // The default thresholds apply to a part of a large disk, so gigabytes of free space are never
 // full. If the configuration sets any threshold, all three are shares of the whole disk.
 //
-// Edge. look() and use_behaviour() on one thread at a time; the rest on any thread.
+// Edge. look() on one thread at a time; the rest on any thread.
 // Owned by Node. Bounded by: one system call a look.
 #pragma once
 
@@ -20,7 +20,6 @@
 
 #include "broker/config/config.hpp"
 #include "broker/session/context/shard_output.hpp"
-#include "storage/base/behaviour.hpp"
 
 namespace naru::broker {
 
@@ -39,7 +38,6 @@ class DiskWatch {
   // measure: how full the directory's disk is.
   DiskWatch(const Config& config, Measure measure);
 
-  void use_behaviour(Behaviour behaviour) { behaviour_ = behaviour; }  // From the next look on.
   // True when there is room for something else than before; the log has it then.
   bool look();
   // The same, for looking often: finds only that there is less room, so that nothing flutters.
@@ -65,7 +63,6 @@ class DiskWatch {
   const Measure measure_;
   const int streams_, sessions_, ledger_;  // Percent.
   const bool has_default_thresholds_;
-  Behaviour behaviour_ = newest_behaviour;
   std::atomic<int> percent_{0}, level_{0};  // See Usage.
   std::atomic<std::int64_t> headroom_{0};   // At the last measurement.
   std::atomic<bool> lacks_inodes_{false};   // At the last measurement.

@@ -212,8 +212,8 @@ Result<void> recall_secret(const Config& config, NodeStore& store) {
 }
 
 // The largest value fills a pack in each lane, with the state changes beside it.
-std::size_t tail_bytes_of(const Config& config, FormatVersion version) {
-  if (!config.cluster.name.empty() || !supports(version, feature::zstd_packs)) return 0;
+std::size_t tail_bytes_of(const Config& config) {
+  if (!config.cluster.name.empty()) return 0;
   constexpr std::uint64_t bytes_max = std::uint64_t{4} << 20;
   return static_cast<std::size_t>(
       config.memory_limit == 0 ? bytes_max : std::min(bytes_max, config.memory_limit / 24));
@@ -356,8 +356,8 @@ Result<void> take_store(const Config& config, NodeStore& store,
   auto opened = storage::RocksKv::open(options);
   if (!opened) return opened.error();
   store.kv = std::move(*opened);
-  auto layers = open_store_layers(*store.kv, tail_bytes_of(config, store.node.format_version()),
-                                  store.erasures.index, store.first_rows);
+  auto layers =
+      open_store_layers(*store.kv, tail_bytes_of(config), store.erasures.index, store.first_rows);
   if (!layers) return layers.error();
   store.rows = std::move(layers->rows);
   store.erasures.kv = std::move(layers->erasing);
@@ -365,9 +365,9 @@ Result<void> take_store(const Config& config, NodeStore& store,
 }
 
 // The writes wait in the tails, which no member of a cluster has.
-bool can_defer_writes(const Config& config, const NodeStore& store) {
+bool can_defer_writes(const Config& config) {
   return config.profile == Profile::pi && config.durability == storage::Durability::synced &&
-         tail_bytes_of(config, store.node.format_version()) != 0;
+         tail_bytes_of(config) != 0;
 }
 
 bool admit_deferred(const Config& config, NodeStore& store, const storage::Batch& batch) {

@@ -87,7 +87,7 @@ Result<void> take_store(const Config& config, NodeStore& store,
                         const std::shared_ptr<void>& file_system);
 
 // Returns true if the node's configuration and format let it defer writes.
-bool can_defer_writes(const Config& config, const NodeStore& store);
+bool can_defer_writes(const Config& config);
 // Returns true if the batch may be deferred. Before the first batch whose loss would make a start
 // reuse offsets or trust old values, it marks the data directory. On the thread that commits.
 bool admit_deferred(const Config& config, NodeStore& store, const storage::Batch& batch);

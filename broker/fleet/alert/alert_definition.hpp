@@ -9,7 +9,6 @@
 #include <optional>
 #include <vector>
 
-#include "storage/base/behaviour.hpp"
 #include "storage/base/bytes.hpp"
 
 namespace naru::broker {
@@ -38,7 +37,7 @@ struct TripDefinition {
   std::uint64_t for_ms = 0;  // How long `end` must last.
   Bytes speed{};             // An expression; empty for the field `speed`.
   Bytes match{};
-  // 0 if no silence ends a trip; nothing for the behaviour's default.
+  // 0 if no silence ends a trip; nothing for the default.
   std::optional<std::uint64_t> silent_ms{};
   Bytes odometer{};  // An expression, in metres.
   Bytes tags{};
@@ -48,7 +47,6 @@ struct TripDefinition {
 
 // The rest of the configuration that decides what a definition means.
 struct AlertSemantics {
-  Behaviour behaviour = newest_behaviour;
   std::vector<Bytes> transient{};  // The `transient` fields of all rules, as paths of a StateLeaf.
 
   bool operator==(const AlertSemantics&) const = default;

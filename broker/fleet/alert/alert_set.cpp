@@ -9,7 +9,6 @@
 #include "broker/mqtt/device_pattern.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/archive.hpp"
-#include "storage/base/behaviour_table.hpp"
 #include "storage/base/invariant.hpp"
 #include "storage/base/options.hpp"
 
@@ -98,7 +97,7 @@ Result<void> AlertSet::add(const TripDefinition& trip) {
   Result<void> parsed = parse(added, trip.tags, {"begin", trip.begin}, {"end", trip.end},
                               {"speed", speed}, {"odometer", trip.odometer});
   if (!parsed) return parsed;
-  // After the id is made, so that the open trips of earlier releases keep theirs.
+  // After the id is made, because stored trips have ids without it.
   const std::uint64_t silent_ms = trip.silent_ms.value_or(default_silent_ms(added));
   added.silent_ms = silent_ms == 0 ? 0 : std::max(silent_ms, trip.for_ms);
   return {};
@@ -114,22 +113,18 @@ std::uint64_t AlertSet::default_silent_ms(const CompiledDefinition& trip) const 
   };
   const bool reads_speed =
       std::ranges::any_of(std::span{trip.inputs}.first(trip.condition_inputs), is_speed);
-  const Difference difference =
-      reads_speed ? Difference::silent_for_speed : Difference::silent_for_any_trip;
-  return applies(semantics_.behaviour, difference) ? trip_silent_ms_default : 0;
+  return reads_speed ? trip_silent_ms_default : 0;
 }
 
-// A rule reports null for a transient field to say that it is absent, so that is always a value.
+// A reported null is a value for a trip. For an alert it is unknown, except in a transient field,
+// where a rule reports it to say that the field is absent.
 NullValues AlertSet::find_null_values(const CompiledDefinition& definition) const {
-  const bool is_any_value =
-      applies(semantics_.behaviour, definition.is_trip ? Difference::null_value_in_trips
-                                                       : Difference::null_value_in_alerts);
   NullValues values;
   NARU_INVARIANT(definition.condition_inputs <= std::min(values.size(), definition.inputs.size()));
   for (std::size_t place = 0; place < definition.condition_inputs; ++place) {
     const Bytes& path = inputs_[definition.inputs[place]].leaf_path;
     const auto contains_field = [&](const Bytes& transient) { return path.starts_with(transient); };
-    values[place] = is_any_value || std::ranges::any_of(semantics_.transient, contains_field);
+    values[place] = definition.is_trip || std::ranges::any_of(semantics_.transient, contains_field);
   }
   return values;
 }
@@ -186,8 +181,7 @@ Result<void> AlertSet::parse(CompiledDefinition& definition, BytesView tags, Sou
   definition.id = definition_id(encoded);
   definition.on_id = definition_id(on.text);
   definition.odometer_id = definition_id(odometer.text);
-  definition.follows_tags =
-      fields.reads_tags() && applies(semantics_.behaviour, Difference::tag_counts_at_once);
+  definition.follows_tags = fields.reads_tags();
   definition.reads_position = fields.reads_position();
   for (const JsonPath& path : fields.paths()) definition.inputs.push_back(add_input(path));
   definition.null_values = find_null_values(definition);

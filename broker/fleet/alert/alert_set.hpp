@@ -31,9 +31,7 @@ struct CompiledDefinition {
   std::vector<Bytes> carried_tags{};
   bool is_trip = false, each_feature = false;
   bool reads_position = false;  // In its expressions.
-  // Set if its expressions read tags, and Difference::tag_counts_at_once applies. If not, they read
-  // the present tags at each report.
-  bool follows_tags = false;
+  bool follows_tags = false;    // Set if its expressions read tags.
   // Hashes of single expressions. They show what an edit of the definition has left unchanged.
   std::uint64_t on_id = 0, odometer_id = 0;
 
@@ -66,7 +64,6 @@ class AlertSet {
   // Returns null if no alert or trip has this id.
   const CompiledDefinition* find(std::uint64_t id) const;
   const std::vector<Bytes>& unloaded() const { return unloaded_; }
-  const AlertSemantics& semantics() const { return semantics_; }
   const std::vector<Input>& inputs() const { return inputs_; }
   bool reads_position() const { return reads_position_; }
   bool reads_tags() const { return reads_tags_; }  // Also to carry them.

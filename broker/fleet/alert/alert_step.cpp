@@ -96,7 +96,7 @@ void follow_visit(DefinitionStep& step, const DeviceScope::Lookup& found) {
   }
   if (found.feature.empty()) return;
   visits.push_back({step.definition().id, Bytes{zone}, Bytes{found.feature}});
-  if (step.context.stores_details) step.watch.has_changed_alerts = true;
+  step.watch.has_changed_alerts = true;
 }
 
 // The feature that the device has left is kept until the event of that is made.

@@ -2,7 +2,7 @@
 //
 // The rows that let late samples yield their trips and events. backlog_step.hpp says how.
 //
-// No IO. Values. Their fields are a stored format, of feature::watch_details.
+// No IO. Values. Their fields are a stored format.
 #pragma once
 
 #include "broker/fleet/alert/device_watch.hpp"

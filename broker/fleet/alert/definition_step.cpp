@@ -6,7 +6,6 @@
 #include "broker/fleet/alert/tag_history.hpp"
 #include "broker/rules/evidence.hpp"
 #include "broker/text/json/json_object_writer.hpp"
-#include "storage/base/behaviour_table.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -15,12 +14,11 @@ namespace {
 constexpr std::size_t event_values_bytes_max = 2'048;
 
 // Returns true if the condition has changed between true and null.
-bool suspend_or_resume(PendingCondition& pending, bool is_unknown, WallMillis now,
-                       Behaviour behaviour) {
+bool suspend_or_resume(PendingCondition& pending, bool is_unknown, WallMillis now) {
   if (std::exchange(pending.is_unknown, is_unknown) == is_unknown) return false;
   if (is_unknown) {
     pending.unknown_since = now;
-  } else if (pending.unknown_since != 0 && applies(behaviour, Difference::null_suspends_for)) {
+  } else if (pending.unknown_since != 0) {
     pending.suspended_ms += now - std::min(now, pending.unknown_since);
   }
   return true;
@@ -126,7 +124,7 @@ MeasurementTimes DefinitionStep::times_of_values() const {
 }
 
 Bytes DefinitionStep::describe_tags(WallMillis at) const {
-  if (definition_->carried_tags.empty() || !context.stores_details) return {};
+  if (definition_->carried_tags.empty()) return {};
   const DeviceTags tags = tags_at(at);
   JsonObjectWriter json;
   for (const Bytes& key : definition_->carried_tags) {
@@ -162,8 +160,7 @@ std::optional<WallMillis> DefinitionStep::follow(Truth condition) {
   }
   const bool time_passes = !sample->repeats_time && sample->kind != SampleNote::Kind::tags;
   const bool is_unknown = !condition.has_value();
-  const bool has_changed =
-      suspend_or_resume(*pending, is_unknown, now(), context.set.semantics().behaviour) || is_new;
+  const bool has_changed = suspend_or_resume(*pending, is_unknown, now()) || is_new;
   const WallMillis since = pending->since, deadline = pending->deadline(duration);
   if (condition == false || (condition == true && time_passes && now() >= deadline)) {
     watch.cancel(id);

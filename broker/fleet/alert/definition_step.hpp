@@ -25,7 +25,6 @@ struct WatchContext {
   WallMillis wall = 0;
   UptimeMillis uptime = 0;
   bool is_set_confirmed = true;  // If not, the entries of unknown definitions are left alone.
-  bool stores_details = true;    // Cleared without feature::watch_details.
   const Bytes* tag_history_row = nullptr;
   // Set for the late samples of a gap, to the definitions that it is a gap of.
   const std::vector<std::uint64_t>* late_for = nullptr;

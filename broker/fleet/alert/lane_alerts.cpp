@@ -72,7 +72,6 @@ WatchContext LaneAlerts::context_of(const LaneState& lane, BytesView device) con
           context_.wall,
           uptime_ + since_tick,
           settings.are_definitions_confirmed,
-          stores_details(),
           tag_history};
 }
 
@@ -91,7 +90,7 @@ WatchDraft LaneAlerts::load(LaneState& lane, BytesView device) const {
     draft.watch.batch_due = known->second.batch_due;
     if (known->second.is_stored) return draft;
   }
-  if (const auto lost_at = lane.loss(context_.wall); lost_at && stores_details())
+  if (const auto lost_at = lane.loss(context_.wall))
     end_trips_before(*lost_at, draft.watch, device);
   return draft;
 }
@@ -155,7 +154,6 @@ bool LaneAlerts::is_ordinary(LaneState& lane, BytesView device, const SampleNote
   if (std::ranges::any_of(definitions().trips(), may_have_ended) &&
       std::ranges::count(rows.load_watch().trips.open, 0, &OpenTrip::heard_at) != 0)
     return false;
-  if (!stores_details()) return true;
   const TimelineRow timeline = rows.load_timeline();
   if (!sample.is_device_time && timeline.usual_ms == 0) return true;
   if (timeline.waiting_rows != 0 || !is_usual_sample(timeline, replaced, at)) return false;
@@ -177,7 +175,6 @@ void LaneAlerts::prepare(LaneState& lane, BytesView device, const DeviceState& s
     reading_.read(definitions(), state.reported, state.fixes, sample.stamp.at);
     trip.heard_at = latest_heard_at(*definition, trip, reading_, context_.wall);
   }
-  if (!stores_details()) return;
   BacklogStep{context_of(lane, device), reading_, draft.watch, load_backlog(lane, device, draft)}
       .before_merge(state, values, replaced, sample);
 }
@@ -216,7 +213,7 @@ void LaneAlerts::on_tags_changed(LaneState& lane, BytesView device, const Device
   TagHistory history = rows.load_tag_history();
   // The tags that a new device is given also hold for what it has measured before.
   const bool is_new = !has_reported && earlier.tags.empty() && history.empty();
-  if (stores_details() && earlier != tags && !is_new) {
+  if (earlier != tags && !is_new) {
     history.add(earlier, tags, context_.wall);
     rows.store(history, unit);
   }
@@ -230,7 +227,7 @@ void LaneAlerts::on_tags_changed(LaneState& lane, BytesView device, const Device
 
 void LaneAlerts::store(LaneState& lane, BytesView device, WatchDraft draft, UnitDraft& unit) {
   WatchRows rows = rows_of(lane, device);
-  if (stores_details() && !draft.watch.coverage.empty()) load_backlog(lane, device, draft);
+  if (!draft.watch.coverage.empty()) load_backlog(lane, device, draft);
   if (draft.backlog) {
     std::vector<LateSample> overflow;
     const bool is_full = rows.is_full(*draft.backlog);
@@ -269,11 +266,8 @@ void LaneAlerts::emit(LaneState& lane, const AlertEvent& event, BytesView sender
   const FleetSettings& settings = context_.settings.fleet;
   const bool is_trip = event.kind == AlertEvent::Kind::trip;
   const Bytes topic = event_topic(is_trip ? "trips" : "alerts", event.device + '/' + event.name);
-  const bool has_times = context_.settings.cluster.supports(feature::measurement_times);
-  const Bytes payload = is_trip ? present_trip(event.json, settings.behaviour) : event.json;
-  const storage::MessageRef message =
-      make_device_event(publisher_, sender, topic, payload, {0, 0, context_.wall},
-                        has_times ? event.measured.as_property() : Bytes{});
+  const storage::MessageRef message = make_device_event(
+      publisher_, sender, topic, event.json, {0, 0, context_.wall}, event.measured.as_property());
   const Bytes& stream = is_trip ? settings.streams.trips : settings.streams.alerts;
   if (!stream.empty()) streams_.append_event(lane, stream, message, unit);
   unit.make_urgent();
@@ -402,9 +396,7 @@ void LaneAlerts::tick() {
   if (takes_reports)
     uptime_ += std::min(
         gap, alert_tick_gap_max + static_cast<StoreMillis>(settings.idle_sweep / Millis{1}));
-  if (!context_.room.sessions || !settings.fleet.are_definitions_confirmed ||
-      !settings.cluster.supports(feature::alerts))
-    return;
+  if (!context_.room.sessions || !settings.fleet.are_definitions_confirmed) return;
   if (std::exchange(idle_for_, settings.fleet.alerts) == settings.fleet.alerts) return;
   std::size_t woken = 0;
   for (std::size_t i = 0; i < cluster::lane_count && woken < alert_wakes_per_tick; ++i) {
@@ -467,7 +459,7 @@ Bytes LaneAlerts::end_trip(BytesView device, BytesView trip, std::uint64_t reque
   Bytes record;
   if (draft.watch.find_trip(trip) != nullptr) {
     broker::end_trip(draft.watch, trip, device, TripEnd::requested, false);
-    record = present_trip(draft.watch.events.back().json, context_.settings.fleet.behaviour);
+    record = draft.watch.events.back().json;
   }
   store(lane, device, std::move(draft), unit);
   if (unit.empty()) {
@@ -483,7 +475,7 @@ LaneAlerts::Erased LaneAlerts::erase_between(LaneState& lane, BytesView device, 
                                              WallMillis to, UnitDraft& unit) {
   WatchDraft draft = load(lane, device);
   DeviceWatch& watch = draft.watch;
-  if (stores_details() && rows_.latest(lane, {DeviceRowKind::state, device}) != nullptr)
+  if (rows_.latest(lane, {DeviceRowKind::state, device}) != nullptr)
     erase_backlog(lane, device, {from, to}, draft, unit);
   erase_places(watch, load_state(lane, device).position(context_.wall), from, to);
   const auto overlaps = [&](const OpenTrip& trip) {
@@ -500,7 +492,7 @@ LaneAlerts::Erased LaneAlerts::erase_between(LaneState& lane, BytesView device, 
     trip.measured = {};
     ++erased.trips;
   }
-  // Below feature::watch_details, the values count as measured from `since` to `until`.
+  // Values that were stored below format 4 count as measured from `since` to `until`.
   const auto erase_values = [&](auto& entry, WallMillis since, WallMillis until) {
     const bool is_covered =
         entry.measured.empty() ? until >= from && since <= to : entry.measured.overlaps(from, to);

@@ -35,9 +35,7 @@ class LaneAlerts {
         outboxes_(outboxes),
         publisher_(publisher) {}
 
-  bool is_enabled() const {
-    return context_.settings.fleet.alerts && context_.settings.cluster.supports(feature::alerts);
-  }
+  bool is_enabled() const { return context_.settings.fleet.alerts != nullptr; }
 
   // A change of a decoded state loads the watch, observes each sample, and stores the watch. A
   // sample of telemetry is also prepared before it is merged, which completes its note.
@@ -99,10 +97,7 @@ class LaneAlerts {
   };
 
   const AlertSet& definitions() const;
-  bool stores_details() const { return context_.settings.cluster.supports(feature::watch_details); }
-  WatchRows rows_of(LaneState& lane, BytesView device) const {
-    return {rows_, lane, device, stores_details()};
-  }
+  WatchRows rows_of(LaneState& lane, BytesView device) const { return {rows_, lane, device}; }
   Backlog& load_backlog(LaneState& lane, BytesView device, WatchDraft& draft) const;
   // Returns an empty one if the device has none, or if it cannot be decoded.
   DeviceState load_state(const LaneState& lane, BytesView device) const;

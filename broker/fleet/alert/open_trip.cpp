@@ -8,7 +8,6 @@
 #include "broker/text/json/json_object_writer.hpp"
 #include "broker/text/json/json_scan.hpp"
 #include "broker/text/json/number_text.hpp"
-#include "storage/base/behaviour_table.hpp"
 #include "storage/base/invariant.hpp"
 
 namespace naru::broker {
@@ -63,7 +62,7 @@ void write_trip_measures(const OpenTrip& trip, JsonObjectWriter& json) {
       trip.odometer && !is_odometer_behind(trip) && (trip.odometer_mm != 0 || !trip.last);
   const bool is_known = is_by_odometer || trip.last;
   const std::uint64_t mm = is_by_odometer ? trip.odometer_mm + trip.unread_mm : trip.distance_mm;
-  json.raw("distance_m", is_known ? std::to_string((mm + 500) / 1000) : "");
+  json.number("distance_m", is_known ? (mm + 500) / 1000 : 0);
   json.text("distance_source", is_by_odometer ? "odometer" : is_known ? "positions" : "");
   json.raw("top_speed", trip.top_speed);
   if (!trip.tags.empty()) json.raw("tags", trip.tags);
@@ -357,12 +356,11 @@ Bytes open_trip_json(const OpenTrip& trip, BytesView device) {
   return json.finish();
 }
 
-Bytes present_trip(BytesView json, Behaviour behaviour) {
+Bytes present_trip(BytesView json) {
   static const std::array paths = {JsonPath{Bytes{"distance_m"}}};
   std::array<JsonSpan, 1> found;
   Bytes shown{json};
-  if (!applies(behaviour, Difference::null_distance) && scan_json(json, paths, found) &&
-      found[0].kind == JsonSpan::Kind::null)
+  if (scan_json(json, paths, found) && found[0].kind == JsonSpan::Kind::null)
     shown.replace(static_cast<std::size_t>(found[0].raw.data() - json.data()), found[0].raw.size(),
                   "0");
   return shown;

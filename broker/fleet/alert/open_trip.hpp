@@ -5,7 +5,6 @@
 
 #include "broker/fleet/alert/device_watch.hpp"
 #include "broker/rules/value.hpp"
-#include "storage/base/behaviour.hpp"
 
 namespace naru::broker {
 
@@ -78,9 +77,9 @@ GeoPosition trip_place(GeoPoint point, WallMillis at);
 
 // Returns the JSON object that lists the trip while it is open.
 Bytes open_trip_json(const OpenTrip& trip, BytesView device);
-// Returns the JSON of an open or finished trip as users get it. The functions here write an unknown
-// distance as null, and so has release 0.4.0 in the stream; most behaviours show it as 0.
-Bytes present_trip(BytesView json, Behaviour behaviour);
+// Returns a record of the trips' stream as users get it. Release 0.4.0 has stored an unknown
+// distance as null, which becomes 0.
+Bytes present_trip(BytesView json);
 // Emits the trip's record and removes the trip. It ends at its stop if it has one, and else at the
 // last sample that has shown it to go on. `stopped_at` is for a stop that is not pending.
 void end_trip(DeviceWatch& watch, BytesView name, BytesView device, TripEnd reason, bool is_late,

@@ -73,7 +73,7 @@ void stay_parked(DefinitionStep& step, const TripSample& sample, bool has_stoppe
       is_changed = true;
     }
   }
-  if (is_changed && step.context.stores_details) step.watch.has_changed_trips = true;
+  if (is_changed) step.watch.has_changed_trips = true;
 }
 
 // For a sample that sets the vehicle moving. Newer fixes that have arrived before it were taken
@@ -149,7 +149,7 @@ bool measure_trip(DefinitionStep& step, OpenTrip& trip, const TripSample& sample
       !is_stopped && (distances() != before || shows_activity(step, trip.last.has_value()));
   if (goes_on && sample.at > trip.heard_at) {
     trip.heard_at = sample.at;
-    if (step.context.stores_details) is_changed = true;
+    is_changed = true;
   }
   if (is_changed) step.watch.has_changed_trips = true;
   return goes_on;
@@ -186,7 +186,7 @@ TripSample measure_sample(DefinitionStep& step) {
     return step.reading.field(input).at + recent_ms >= at;
   };
   if (std::ranges::any_of(trip.value_inputs, is_recent)) sample.speed = step.evaluate(trip.value);
-  const Value metres = step.context.stores_details ? step.evaluate(trip.odometer) : Value{};
+  const Value metres = step.evaluate(trip.odometer);
   if (metres.is_number() && metres.number() > 0 && metres.number() < odometer_m_max)
     sample.odometer_mm = static_cast<std::uint64_t>(std::llround(metres.number() * 1000));
   for (const std::size_t input : trip.odometer_inputs) {

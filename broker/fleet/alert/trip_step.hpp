@@ -19,7 +19,7 @@ namespace naru::broker {
 // Returns the speed, the fix and the odometer of the selected trip. REQUIRES: the step has a
 // sample.
 TripSample measure_sample(DefinitionStep& step);
-// Below feature::watch_details, a stored trip lacks OpenTrip::heard_at. Returns the latest time
+// A trip that was stored below format 4 lacks OpenTrip::heard_at. Returns the latest time
 // that it can have, by the state before the next sample.
 WallMillis latest_heard_at(const CompiledDefinition& definition, const OpenTrip& trip,
                            const StateReading& before, WallMillis now);

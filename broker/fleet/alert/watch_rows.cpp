@@ -80,20 +80,14 @@ DeviceWatch WatchRows::load_watch() const {
 }
 
 void WatchRows::store(const DeviceWatch& watch, UnitDraft& unit) {
-  // A row of the later form shows that the version has risen, even if this node has not learned it.
-  const auto put_either = [&]<class Earlier>(DeviceRowKind kind, const auto& row,
-                                             DeviceRowKind earlier_kind, const Earlier& earlier) {
-    const bool is_later = stores_details_ || rows_.latest(lane_, {kind, device_}) != nullptr;
-    if (is_later) put(kind, row, unit);
-    put(earlier_kind, is_later ? Earlier{} : earlier, unit);
-  };
+  // An empty row deletes that of format 3, if the device still has one.
   if (watch.has_changed_alerts) {
-    put_either(DeviceRowKind::alert_state, watch.alerts, DeviceRowKind::alerts,
-               static_cast<const AlertRow&>(watch.alerts));
+    put(DeviceRowKind::alert_state, watch.alerts, unit);
+    put(DeviceRowKind::alerts, AlertRow{}, unit);
   }
   if (watch.has_changed_trips) {
-    put_either(DeviceRowKind::trip_state, watch.trips, DeviceRowKind::trips,
-               static_cast<const TripRow&>(watch.trips));
+    put(DeviceRowKind::trip_state, watch.trips, unit);
+    put(DeviceRowKind::trips, TripRow{}, unit);
   }
 }
 

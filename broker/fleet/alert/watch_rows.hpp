@@ -14,8 +14,8 @@ namespace naru::broker {
 
 class WatchRows {
  public:
-  WatchRows(DeviceRows& rows, LaneState& lane, BytesView device, bool stores_details)
-      : rows_(rows), lane_(lane), device_(device), stores_details_(stores_details) {}
+  WatchRows(DeviceRows& rows, LaneState& lane, BytesView device)
+      : rows_(rows), lane_(lane), device_(device) {}
 
   DeviceWatch load_watch() const;
   // Each of these writes only the rows that are marked as changed.
@@ -43,7 +43,6 @@ class WatchRows {
   DeviceRows& rows_;
   LaneState& lane_;
   BytesView device_;
-  bool stores_details_;
 };
 
 FixFilter latest_fixes(const DeviceRows& rows, const LaneState& lane, BytesView device);

@@ -7,7 +7,6 @@
 #include "broker/fleet/alert/alert_step.hpp"
 #include "broker/fleet/alert/open_trip.hpp"
 #include "broker/fleet/alert/trip_step.hpp"
-#include "storage/base/behaviour_table.hpp"
 
 namespace naru::broker {
 namespace {
@@ -34,8 +33,6 @@ bool survives_edit(DefinitionStep& step, const OpenAlert& alert, const CompiledD
   if (alert.is_silence != next.is_silence_alert()) return false;
   step.select(next);
   if (next.value && step.reading.field(next.value_inputs.front()).at == 0) return false;
-  if (!applies(step.context.set.semantics().behaviour, Difference::edit_keeps_alert))
-    return !next.on || step.test(next.on) == true;
   return step.test(next.on) != false || (alert.on_id == next.on_id && !clears_alert(step, false));
 }
 

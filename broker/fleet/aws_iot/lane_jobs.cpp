@@ -14,7 +14,6 @@
 #include "broker/session/leader/lane_outboxes.hpp"
 #include "broker/session/publish/publisher.hpp"
 #include "broker/session/topics/device_topics.hpp"
-#include "storage/base/behaviour_table.hpp"
 #include "storage/base/invariant.hpp"
 
 namespace naru::broker {
@@ -30,14 +29,8 @@ auto job_order(const CommandRow& row, CommandState state) {
   return std::tuple{!is_job_in_progress(state), row.created_at, BytesView{row.id}};
 }
 
-bool starts_as_accepted(const LaneContext& context) {
-  return applies(context.settings.fleet.behaviour, Difference::started_job_accepted);
-}
-
-// Where a started job is `accepted`, only the device's own report outlasts the expiry.
 bool is_job_overdue(const CommandRow& row, const LaneContext& context) {
-  const bool ends_at_expiry = starts_as_accepted(context) && state_of(row) != CommandState::running;
-  return (ends_at_expiry ? row.expires_at : due_at(row)) <= context.store_now;
+  return due_at(row) <= context.store_now;
 }
 
 // Returns true if start-next has started the job, and the device has not reported on it since.
@@ -216,15 +209,13 @@ void LaneJobs::start_next(Exchange& exchange) {
   const Bytes id = row->id;
   const auto send = allow_document(exchange.lane, *row);
   if (!is_job_in_progress(state_of(*row))) {
-    const CommandState started =
-        starts_as_accepted(context_) ? CommandState::accepted : CommandState::running;
     // This response can be lost, so each later fetch checks the guard and the sender's token again.
     const bool has_checks = LaneGuards::find(exchange.lane, *row) ||
                             CommandSenders::find(exchange.lane, *row).is_limited;
-    if (started == CommandState::running && has_checks)
+    if (has_checks)
       commands_.append_step(exchange.lane, thing, id, CommandState::delivered, {}, exchange.unit,
                             true);
-    commands_.append_step(exchange.lane, thing, id, started,
+    commands_.append_step(exchange.lane, thing, id, CommandState::running,
                           exchange.message.member("statusDetails").raw, exchange.unit);
   }
   const CommandRow& job = *commands_.latest(exchange.lane, thing, id);

@@ -53,9 +53,7 @@ DeviceState written_after(const DeviceState& shadow, WallMillis time) {
 }
 
 // The documents state only whole seconds, which are too coarse for the erasure of a range.
-Bytes times_of_values(const LaneContext& context,
-                      std::initializer_list<const StateLeaves*> quoted) {
-  if (!context.settings.cluster.supports(feature::measurement_times)) return {};
+Bytes times_of_values(std::initializer_list<const StateLeaves*> quoted) {
   MeasurementTimes times;
   for (const StateLeaves* leaves : quoted) {
     for (const StateLeaf& leaf : *leaves) times.add(leaf.at);
@@ -72,7 +70,7 @@ std::optional<DeviceReplies::Reply> shadow_delta(const LaneContext& context, Dev
       shadow_topic(shadow.thing, shadow.name) + "/update/delta", std::move(delta));
   if (replies.has_rule(reply.topic)) {  // Only a record needs the times.
     const StateLeaves quoted = state.desired.missing_from(state.reported);
-    reply.properties = times_of_values(context, {&quoted});
+    reply.properties = times_of_values({&quoted});
   }
   return reply;
 }
@@ -209,7 +207,7 @@ ShadowVerdict LaneShadows::serve(const AwsRequest& request, BytesView body,
   DeviceReplies::Reply reply{shadow_topic(shadow.thing, shadow.name) + "/get/accepted", document};
   if (replies_.has_rule(reply.topic)) {
     reply.properties =
-        times_of_values(context_, {&draft.state.reported.leaves(), &draft.state.desired.leaves()});
+        times_of_values({&draft.state.reported.leaves(), &draft.state.desired.leaves()});
   }
   replies_.add(shadow.thing, std::move(reply));
   return {shadow_ok, std::move(document)};
@@ -334,9 +332,8 @@ void LaneShadows::announce(ShadowName shadow, const DeviceState* previous,
   if (previous == nullptr || !replies_.is_wanted(topic + "documents")) return;
   DeviceReplies::Reply documents{topic + "documents",
                                  shadow_documents_json(*previous, current, request, context_.wall)};
-  documents.properties =
-      times_of_values(context_, {&previous->reported.leaves(), &previous->desired.leaves(),
-                                 &current.reported.leaves(), &current.desired.leaves()});
+  documents.properties = times_of_values({&previous->reported.leaves(), &previous->desired.leaves(),
+                                          &current.reported.leaves(), &current.desired.leaves()});
   replies_.add_change(shadow.thing, std::move(documents), unit);
 }
 

@@ -46,7 +46,7 @@ bool is_other_half(const StateLeaf& first, const StateLeaf& second) {
          std::max(first.at, second.at) <= std::min(first.at, second.at) + signal_spread_ms;
 }
 
-// Below feature::fix_doubts no doubt is stored, but the state still has the report's flag.
+// A state from below format 4 has no stored doubt, but it still has the report's flag.
 bool is_stored_as_invalid(const StateLeaves& reported, WallMillis at) {
   const auto is_flag = [at](const StateLeaf& leaf) {
     return leaf.at == at && leaf.value == "false" &&

@@ -30,8 +30,7 @@ bool DriveFinder::is_driving() { return !watch_.trips.open.empty() && !is_stoppi
 
 void DriveFinder::take_drives() {
   for (const AlertEvent& event : watch_.events) {
-    if (phase_ == Phase::within)
-      drives_.push_back(present_trip(event.json, query_.set->semantics().behaviour));
+    if (phase_ == Phase::within) drives_.push_back(event.json);
   }
   watch_.events.clear();
   if (!watch_.coverage.empty()) watch_.coverage = {};

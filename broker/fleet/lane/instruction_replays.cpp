@@ -43,7 +43,7 @@ void InstructionReplays::request(const LaneState& lane, const Session& session) 
   for (const FilterView row : session.filters) {
     if (const auto device = followed_device(row.filter)) devices.insert(*device);
   }
-  if (devices.empty() || !context_.settings.cluster.supports(feature::replay_requests)) return;
+  if (devices.empty()) return;
   const Follower follower{lane.lane(), session.number,
                           Bytes{device_of_client(context_.settings.fleet, session.client_id)}};
   if (devices.contains({})) {

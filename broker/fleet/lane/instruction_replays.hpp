@@ -23,7 +23,7 @@ namespace naru::broker {
 
 class InstructionReplays {
  public:
-  // The topic of a request. Releases 0.3.0 and 0.4.0 ignore it.
+  // The topic of a request.
   static constexpr BytesView request_topic = "$replay";
 
   InstructionReplays(LaneContext& context, LaneDeviceStates& states, DeviceReplies& replies,

@@ -136,13 +136,9 @@ void LaneDeviceStates::put_if_changed(const Draft& draft, DeviceRowKind kind, By
 // The last fix is stored only while it stands in for the coordinates.
 void LaneDeviceStates::write_fixes(const Draft& draft, UnitDraft& unit) {
   const FixFilter& fixes = draft.state.fixes;
-  const ClusterView& cluster = context_.settings.cluster;
-  if (cluster.supports(feature::fix_doubts)) {
-    put_if_changed(draft, DeviceRowKind::fix_doubt,
-                   FixDoubtRow{fixes.doubt, fixes.late_half}.encode(), unit);
-  }
-  if (fixes.last && cluster.supports(feature::last_fix) &&
-      (fixes.doubt || draft.state.position(context_.wall) == fixes.last))
+  put_if_changed(draft, DeviceRowKind::fix_doubt,
+                 FixDoubtRow{fixes.doubt, fixes.late_half}.encode(), unit);
+  if (fixes.last && (fixes.doubt || draft.state.position(context_.wall) == fixes.last))
     put_if_changed(draft, DeviceRowKind::last_fix, storage::encode_row(*fixes.last), unit);
 }
 
@@ -169,7 +165,6 @@ void LaneDeviceStates::write_and_announce(Draft& draft, UnitDraft& unit) {
 
 bool LaneDeviceStates::log_report(const hop::StreamAppend& report, const Evidence& evidence,
                                   UnitDraft& unit) {
-  if (!context_.settings.cluster.supports(feature::logged_reports)) return false;
   const WallMillis time = evidence.measured_at;
   if (!is_fit(evidence) || (time != 0 && time < year_2010)) return false;
   LaneState& lane = context_.led(report.lane);

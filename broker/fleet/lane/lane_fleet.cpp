@@ -115,7 +115,6 @@ void LaneFleet::on_tick() {
   presence_.tick();
   alerts_.tick();
   replays_.tick();
-  states_.fitness().store_deferred();
   states_.runs().sweep();
 }
 

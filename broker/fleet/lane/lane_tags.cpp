@@ -48,7 +48,7 @@ TagVerdict change_lane_tags(LaneShard& lanes, LaneFleet& fleet, const TagBatch& 
   LaneState& lane = context.led(cluster::lane_of(first));
   std::vector<Bytes> encoded;
   TagVerdict verdict = decide_tags(lanes, lane, fleet.presence(), batch, encoded);
-  const bool can_store = context.room.sessions && context.settings.cluster.supports(feature::tags);
+  const bool can_store = context.room.sessions;
   if (!can_store || verdict.status != 200 || batch.is_dry_run) {
     context.output.answered.push_back({request, !can_store});
     return verdict;

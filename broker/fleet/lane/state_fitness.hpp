@@ -1,8 +1,7 @@
 // broker/fleet/lane/state_fitness.hpp
 //
 // StateFitness stores which reported values of each device are unfit for guards, in a row beside
-// the state. Without feature::unfit_values that row cannot be written, so it stays in this leader's
-// memory. It also notes the devices whose clock is ahead, for the log.
+// the state. It also notes the devices whose clock is ahead, for the log.
 //
 // No IO. Used on one shard. Owned by LaneDeviceStates. Bounded by the state documents.
 #pragma once
@@ -28,21 +27,15 @@ class StateFitness {
   // Adds a record to the unit if the marks have changed.
   void store(LaneState& lane, BytesView device, const StateSection& reported, UnitDraft& unit);
 
-  // Call on each tick. Writes what was kept in memory once the format version has risen.
-  void store_deferred();
-
   // Call for each sample. Counts it if its time is far in the future.
   void note_clock(BytesView device, const Evidence& evidence);
   // Returns the devices to log: each once in ten minutes, and at most 100 in that time.
   std::vector<Bytes> take_clocks_ahead() { return std::exchange(unlogged_, {}); }
 
  private:
-  const Bytes* or_unstored(const Bytes* row, BytesView device) const;
-
   LaneContext& context_;
   DeviceRows& rows_;
-  TextMap<Bytes> unstored_;  // Encoded UnfitValues, by device.
-  std::set<Bytes> noted_;    // The devices whose clock was ahead, until noted_until_.
+  std::set<Bytes> noted_;  // The devices whose clock was ahead, until noted_until_.
   StoreMillis noted_until_ = 0;
   std::vector<Bytes> unlogged_;  // A subset of noted_.
 };

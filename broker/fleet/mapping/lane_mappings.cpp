@@ -8,7 +8,6 @@
 #include "broker/session/context/topic_class.hpp"
 #include "broker/session/hop/state_request.hpp"
 #include "broker/session/leader/lane_parts.hpp"
-#include "storage/base/features_5.hpp"
 #include "storage/base/invariant.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -145,18 +144,11 @@ LaneMappings::Turn LaneMappings::find_turn(LaneState& lane, BytesView device) {
 void LaneMappings::ask_for_recipient(LaneState& lane, const Bytes& device) {
   const CommandRow* const next = find_turn(lane, device).next;
   if (next == nullptr) return;
-  Bytes& obstacle = devices_[lane.lane()][device].obstacle;
   const Mapping::Outline outline = outline_of(*next).value();
   const hop::RecipientQuery query{device, next->id, outline.topic, mapping_of(*next)->text().via,
                                   static_cast<std::uint32_t>(outline.payload_bytes)};
   const LaneId home = cluster::lane_of(query.client_id());
-  const auto usable =
-      require_feature(context_.settings.cluster.format_version, feature::mapped_commands);
-  if (!usable) {
-    obstacle = "It cannot be sent: " + usable.error().text + ".";
-  } else if (context_.settings.leader_of(home) != nowhere) {
-    context_.to_leader_of(home, query);
-  }
+  if (context_.settings.leader_of(home) != nowhere) context_.to_leader_of(home, query);
 }
 
 void LaneMappings::on(const hop::RecipientQuery& query) {

@@ -5,7 +5,6 @@
 
 #include "broker/fleet/lane/lane_presence.hpp"
 #include "broker/session/leader/lane_parts.hpp"
-#include "storage/base/features_5.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -85,7 +84,6 @@ void MappedPresence::flush() {
   const ShardSettings& settings = context_.settings;
   if (!settings.fleet.mappings || context_.store_now < ask_at_) return;
   ask_at_ = context_.store_now + program_query_interval;
-  if (!settings.cluster.supports(feature::mapped_commands)) return;
   std::optional<LaneId> asker;
   context_.each_lane([&](const LaneState& lane) {
     if (!asker && context_.decides(lane.lane()) &&

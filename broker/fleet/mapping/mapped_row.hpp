@@ -1,7 +1,6 @@
 // broker/fleet/mapping/mapped_row.hpp
 //
-// The device rows of mappings. Their fields are a stored format, which needs
-// feature::mapped_commands.
+// The device rows of mappings. Their fields are a stored format.
 #pragma once
 
 #include "storage/base/bytes.hpp"

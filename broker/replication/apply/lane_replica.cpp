@@ -124,7 +124,7 @@ RowJob LaneReplica::prepare_deferred(std::span<const TimedEntry> entries) {
     bool is_readable = true;
   };
   const auto values = std::make_shared<Values>(Values{entries});
-  const auto encode = [values, id = lane(), packing = context_.packing] {
+  const auto encode = [values, id = lane()] {
     for (const auto& timed : values->entries) {
       TimedBlocks entry{*timed.first};
       values->is_readable &= entry.each([&](BytesView record) {
@@ -135,7 +135,7 @@ RowJob LaneReplica::prepare_deferred(std::span<const TimedEntry> entries) {
       });
     }
     for (const Prepared& each : values->runs) {
-      if (!each.run.empty()) each.run.write(each.rows, packing);
+      if (!each.run.empty()) each.run.write(each.rows);
     }
   };
   const auto prepare = [this, values] {
@@ -309,7 +309,7 @@ void LaneReplica::write(std::vector<storage::CommitUnit>& units) const {
   for (const Prepared& each : prepared_) {
     if (!each.run.empty()) {
       storage::Batch& rows = units.emplace_back().rows = std::exchange(each.rows, {});
-      if (rows.empty()) each.run.write(rows, context_.packing);
+      if (rows.empty()) each.run.write(rows);
       continue;
     }
     storage::write_record(each.record, units.emplace_back());

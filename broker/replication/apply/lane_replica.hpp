@@ -36,7 +36,6 @@ struct LaneReplicaContext {
   LentPayloads lent_payloads{horizon};
   std::vector<LaneCommit> commits{};    // For the shards; the owner takes them.
   std::uint64_t journal_committed = 0;  // The highest number written.
-  storage::Packing packing = storage::Packing::none;
 };
 
 class LaneReplica final : public StateMachine {

@@ -59,20 +59,19 @@ const Bytes& TelemetryRun::join_changes() const {
   return joined;
 }
 
-void TelemetryRun::write(storage::Batch& rows, storage::Packing packing) const {
+void TelemetryRun::write(storage::Batch& rows) const {
   std::size_t bytes = join_changes().size();
   for (const Append& each : appends_) bytes += each.row.size();
   rows.reserve(rows.size_bytes() + bytes / 2);
   std::map<BytesView, storage::StreamPacker> streams;
   for (const Append& each : appends_) {
-    const auto found =
-        streams.try_emplace(each.stream, rows, last_.lane, each.stream, packing).first;
+    const auto found = streams.try_emplace(each.stream, rows, last_.lane, each.stream).first;
     found->second.add(each.place.offset, each.row);
   }
   for (auto& [name, packer] : streams) packer.flush();
   if (!changes_.changes.empty())
     rows.put(storage::Family::session, storage::state_changes_key(last_.lane, changes_.number),
-             storage::pack_state_changes(changes_.changes, packing));
+             storage::pack_state_changes(changes_.changes));
 }
 
 void TelemetryRun::apply(LaneState& lane, RecentArrivals& arrivals, StoreMillis now) {

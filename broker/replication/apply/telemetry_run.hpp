@@ -24,7 +24,7 @@ class TelemetryRun {
   bool empty() const { return appends_.empty() && parts_.empty(); }
   const storage::RecordHead& last() const { return last_; }
 
-  void write(storage::Batch& rows, storage::Packing packing) const;
+  void write(storage::Batch& rows) const;
   // Call it once.
   void apply(LaneState& lane, RecentArrivals& arrivals, StoreMillis now);
 

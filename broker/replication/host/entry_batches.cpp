@@ -8,10 +8,10 @@ namespace naru::broker {
 using cluster::raft::EntryBatch;
 using storage::Packing;
 
-SharedBatch pack_batch(Bytes plain, Packing packing) {
+SharedBatch pack_batch(Bytes plain) {
   constexpr std::size_t bytes_min = 1'024;  // Fewer do not shrink enough to pay for the time.
-  Bytes packed{static_cast<char>(packing)};
-  if (plain.size() >= bytes_min) append_packed(packing, plain, packed);
+  Bytes packed{static_cast<char>(Packing::zstd)};
+  if (plain.size() >= bytes_min) storage::append_zstd(plain, packed);
   if (plain.size() < bytes_min || packed.size() >= plain.size())
     packed.assign(1, static_cast<char>(Packing::none)).append(plain);
   return std::make_shared<const EntryBatch>(

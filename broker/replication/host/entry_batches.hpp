@@ -17,8 +17,8 @@ using SharedBatch = std::shared_ptr<const cluster::raft::EntryBatch>;
 
 inline constexpr std::size_t entry_batch_bytes_max = std::size_t{256} << 10;
 
-// REQUIRES: `plain` has at most entry_batch_bytes_max, and `packing` is not none.
-SharedBatch pack_batch(Bytes plain, storage::Packing packing);
+// REQUIRES: `plain` has at most entry_batch_bytes_max.
+SharedBatch pack_batch(Bytes plain);
 // Returns null if it is malformed.
 SharedBatch unpack_batch(SharedBytes packed);
 

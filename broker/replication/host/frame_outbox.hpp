@@ -19,19 +19,15 @@ class FrameOutbox {
  public:
   explicit FrameOutbox(ReplicationHost& host) : host_(host) {}
 
-  // From then on, votes and reports do not wait behind entries. It needs format version 3.
-  void enable_urgent_frames() { has_urgent_frames_ = true; }
-  // It needs feature::entry_batches.
-  void enable_beats() { has_beats_ = true; }
   // Until the next flush(), an Append can bring this whole batch along.
   void offer(SharedBatch batch) { fresh_.push_back(std::move(batch)); }
 
   void add_raft(MemberNumber to, GroupId group, raft::Message& message) {
-    if (has_beats_ && beats_[to].add(group, message, fresh_)) return;
+    if (beats_[to].add(group, message, fresh_)) return;
     std::visit([&](auto& each) { add(to, group, std::move(each)); }, message);
   }
   void add(MemberNumber to, GroupId group, const peer::Message& message) {
-    const Link link{to, has_urgent_frames_ && is_urgent(message)};
+    const Link link{to, is_urgent(message)};  // Votes and reports do not wait behind entries.
     peer::Frame& frame = frames_[link];
     frame.add(group, message);
     if (frame.messages.bytes().size() >= frame_bytes) send(link, frame);
@@ -82,7 +78,6 @@ class FrameOutbox {
   std::map<Link, peer::Frame> frames_;
   std::map<MemberNumber, BeatWriter> beats_;
   std::vector<SharedBatch> fresh_;
-  bool has_urgent_frames_ = false, has_beats_ = false;
 };
 
 }  // namespace naru::broker

@@ -120,12 +120,11 @@ Bytes encode_block(const LogBlock& block) {
   return row;
 }
 
-void compress_block(Bytes& row, storage::Packing packing) {
+void compress_block(Bytes& row) {
   constexpr std::size_t page_bytes = 4'096;  // A sync writes at least this much.
   if (row.size() < page_bytes || row.size() > storage::compressible_bytes_max) return;
-  if (packing == storage::Packing::none) return;
-  Bytes compressed{static_cast<char>(packing)};
-  append_packed(packing, row, compressed);
+  Bytes compressed{static_cast<char>(storage::Packing::zstd)};
+  storage::append_zstd(row, compressed);
   if (compressed.size() < row.size()) row = std::move(compressed);
 }
 

@@ -104,7 +104,7 @@ inline constexpr BytesView directory_key = "d";
 inline constexpr BytesView witness_key = "w";
 Bytes encode_block(const LogBlock& block);
 // Replaces the row by a compressed one, unless that would not pay.
-void compress_block(Bytes& row, storage::Packing packing);
+void compress_block(Bytes& row);
 // Takes the compressed batches of which the block has every entry. The others would store entries
 // that the log does not have, and that an erasure may have removed. No batch can be taken twice.
 BlockBatches take_batches(LogBlock& block);

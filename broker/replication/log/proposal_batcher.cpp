@@ -13,7 +13,7 @@ void ProposalBatcher::add(LaneProposal& proposal) {
   if (batch == open_.end()) batch = open_.insert(batch, Open{voters});
   const std::size_t bytes = proposal.records.bytes().size() + 2 * ByteWriter::leb_bytes_max;
   if (batch->bytes + bytes > entry_batch_bytes_max) close(*batch);
-  if (packing_ && bytes <= entry_batch_bytes_max) {
+  if (bytes <= entry_batch_bytes_max) {
     batch->proposals.push_back(&proposal);
     batch->bytes += bytes;
     return;
@@ -29,7 +29,7 @@ void ProposalBatcher::finish() {
 }
 
 void ProposalBatcher::close(Open& batch) {
-  if (batch.proposals.empty() || !packing_) return;
+  if (batch.proposals.empty()) return;
   Bytes plain;
   plain.reserve(std::exchange(batch.bytes, 0));
   std::vector<std::size_t> ends;
@@ -38,7 +38,7 @@ void ProposalBatcher::close(Open& batch) {
     encode(*each, plain);
     ends.push_back(plain.size());
   }
-  const SharedBatch packed = pack_batch(std::move(plain), *packing_);
+  const SharedBatch packed = pack_batch(std::move(plain));
   outbox_.offer(packed);
   for (std::size_t i = 0, start = 0; i < ends.size(); start = ends[i++])
     propose(*batch.proposals[i], {packed, BytesView{packed->plain}.substr(start, ends[i] - start)});

@@ -1,7 +1,7 @@
 // broker/replication/log/proposal_batcher.hpp
 //
-// ProposalBatcher makes Raft entries of the records that a shard proposes. From format version 4
-// on, the entries of lanes with the same voters share a batch; see entry_batches.hpp.
+// ProposalBatcher makes Raft entries of the records that a shard proposes. The entries of lanes
+// with the same voters share a batch; see entry_batches.hpp.
 //
 // No IO. Used on the replication thread. Lives for one call of Replication::propose().
 #pragma once
@@ -23,10 +23,9 @@ struct LaneEntry {
 
 class ProposalBatcher {
  public:
-  // Without a `packing`, each entry has its own bytes.
   ProposalBatcher(ReplicaSet& replicas, FrameOutbox& outbox, const PayloadPool& payloads,
-                  StoreMillis now, std::optional<storage::Packing> packing)
-      : replicas_(replicas), outbox_(outbox), payloads_(payloads), now_(now), packing_(packing) {}
+                  StoreMillis now)
+      : replicas_(replicas), outbox_(outbox), payloads_(payloads), now_(now) {}
 
   // The proposal must outlive finish(). REQUIRES: its group accepts proposals.
   void add(LaneProposal& proposal);
@@ -47,7 +46,6 @@ class ProposalBatcher {
   FrameOutbox& outbox_;
   const PayloadPool& payloads_;
   const StoreMillis now_;
-  const std::optional<storage::Packing> packing_;
   std::vector<Open> open_;
 };
 

@@ -28,7 +28,6 @@ class ReplicaSet {
   // Gives up this node's copy of the group.
   void erase(GroupId id);
 
-  void compress_blocks(storage::Packing packing) { writer_.compress_blocks(packing); }
   void purge_logs(std::function<void()> done) { writer_.purge(std::move(done)); }
   PayloadExchange& payloads() { return payloads_; }
   bool admit(const raft::Append& append) { return writer_.admit(append); }

@@ -73,7 +73,7 @@ void ReplicaWriter::write() {
   if (next.parts.empty() && !needs_block) return;
   next.shares_messages = applying.has_payloads();
   next.key = compactor_.add_block(block, next.rows);
-  if (packing_ == storage::Packing::zstd) next.batches = take_batches(block);
+  next.batches = take_batches(block);
   std::size_t bytes = applying.total();
   for (const GroupSave& save : block.saves) {
     for (const raft::Entry& entry : save.raft.entries) bytes += entry.bytes();
@@ -83,14 +83,14 @@ void ReplicaWriter::write() {
 }
 
 void ReplicaWriter::encode(Write& write, std::size_t bytes) {
-  const auto work = [&write, packing = packing_](std::size_t job) {
+  const auto work = [&write](std::size_t job) {
     if (job != 0) {
       if (const auto& encode_rows = write.parts[job - 1].job.encode) encode_rows();
       return;
     }
     write.block = encode_block(write.saves);
     write.plain_bytes = write.block.size() + write.batches.plain_bytes;
-    compress_block(write.block, packing);
+    compress_block(write.block);
     add_batches(std::exchange(write.batches, {}), write.block);
   };
   const auto finish = [this, &write] {

@@ -41,7 +41,6 @@ class ReplicaWriter {
   DiskPace& pace() { return pace_; }
   const DiskPace& pace() const { return pace_; }
   bool is_idle() const;
-  void compress_blocks(storage::Packing packing) { packing_ = packing; }
   void purge(std::function<void()> done) { compactor_.purge(std::move(done)); }
 
  private:
@@ -86,7 +85,6 @@ class ReplicaWriter {
   EntryDeferral deferral_;
   LogCompactor compactor_;
   DiskPace pace_;
-  storage::Packing packing_ = storage::Packing::none;
   std::size_t last_units_ = 0;  // Of the previous write; the next is likely to have as many.
   // Set once the write has a chunk with a new payload. Others wait, so that they can borrow it.
   bool stores_payloads_ = false;

@@ -113,8 +113,7 @@ void Controller::repeat_requests() {
   if (predecessor_.number != 0) request(peer::Remove{predecessor_.number});
   if (directory_.roles[settings_.self() - 1u] != role_ && now >= predecessor_.wait_until)
     request(peer::Describe{role_});
-  if (directory_.supports(feature::node_names) &&
-      directory_.find(settings_.self())->name != settings_.name)
+  if (directory_.find(settings_.self())->name != settings_.name)
     request(peer::Name{settings_.name});
   std::erase_if(removals_, [&](const auto& each) {
     return now > each.second || !cluster::is_member(directory_, each.first);

@@ -53,9 +53,8 @@ void Leadership::update(const std::vector<GroupId>& touched) {
     if (own.term != 0 && own.term != term) resign(id);
     if (own.term != 0 || term == 0 || !is_quiet_since(own.resigned_at)) continue;
     own.term = term;
-    // A lane's shard records a loss. Where none can be stored, an empty entry ends the restore.
-    const bool stores_loss = id != cluster::cluster_log && directory_.supports(feature::loss_times);
-    if (!stores_loss && replicas_[id].group.must_record_loss())
+    // A lane's shard records a loss. In the cluster log, an empty entry ends the restore.
+    if (id == cluster::cluster_log && replicas_[id].group.must_record_loss())
       replicas_.touch(id).group.propose(nullptr, 0);
     if (id != cluster::cluster_log) {
       const auto loaded = std::make_shared<LoadedLane>(lanes_[id].lead(term));

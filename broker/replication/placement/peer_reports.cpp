@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "broker/session/context/planted_fault.hpp"
-#include "storage/base/features_5.hpp"
 
 namespace naru::broker {
 
@@ -23,8 +22,7 @@ void PeerReports::set_shortage(std::uint8_t shortage) {
 
 void PeerReports::tick(const cluster::Directory& directory) {
   const Instant now = host_.now();
-  if (!directory.supports(feature::peer_reports) || now < send_at_) return;
-  outbox_.enable_urgent_frames();
+  if (now < send_at_) return;
   send_at_ = now + report_interval;
   std::erase_if(reports_, [&](const auto& each) {
     return !peers_.reaches(each.first) || now - received_at_[each.first] > report_lifetime;
@@ -32,7 +30,7 @@ void PeerReports::tick(const cluster::Directory& directory) {
   if (settings_.planted != PlantedFault::ignore_cut_link) cuts_.update(directory, reports_, now);
   compare_disks();
   update_own(directory);
-  for (const MemberNumber peer : own_.reached) send(peer, directory);
+  for (const MemberNumber peer : own_.reached) send(peer);
 }
 
 // Another leader helps only if two replicas are faster. Of two peers, the slower one counts.
@@ -75,8 +73,7 @@ void PeerReports::update_own(const cluster::Directory& directory) {
   }
 }
 
-void PeerReports::send(MemberNumber to, const cluster::Directory& directory) {
-  const bool may_rest = directory.supports(feature::resting_groups);
+void PeerReports::send(MemberNumber to) {
   const Instant now = host_.now();
   peer::Report report = own_;
   peer::Rests rests;
@@ -84,12 +81,11 @@ void PeerReports::send(MemberNumber to, const cluster::Directory& directory) {
   rests.groups.reserve(cluster::group_count);
   for (GroupId id = 0; id < cluster::group_count && !own_.is_stalled; ++id) {
     const raft::Group& group = replicas_[id].group;
-    if (replicas_[id].is_damaged && directory.supports(feature::damage_reports))
-      outbox_.add(to, id, peer::Damaged{});
+    if (replicas_[id].is_damaged) outbox_.add(to, id, peer::Damaged{});
     if (group.leader() != to) {
       if (std::ranges::count(group.followers(), to, &raft::FollowerProgress::node) != 0)
         report.contacts.push_back({id, group.term(), true});
-    } else if (const auto position = group.rests_at(now); position && may_rest) {
+    } else if (const auto position = group.rests_at(now)) {
       rests.groups.push_back({id, *position});
     } else {
       report.contacts.push_back({id, group.term(), false});
@@ -97,7 +93,6 @@ void PeerReports::send(MemberNumber to, const cluster::Directory& directory) {
   }
   outbox_.add(to, cluster::cluster_log, std::move(report));
   if (!rests.groups.empty()) outbox_.add(to, cluster::cluster_log, std::move(rests));
-  if (!directory.supports(feature::disk_times)) return;
   const DiskPace& pace = replicas_.disk_pace();
   const auto write_ms = static_cast<std::uint32_t>(pace.write_time() / Millis{1});
   outbox_.add(to, cluster::cluster_log, peer::DiskTime{write_ms, pace.is_slow()});

@@ -5,7 +5,7 @@
 // from holding elections while heartbeats wait behind a large message. An idle group sends no
 // heartbeats at all while its followers report that they rest.
 //
-// No IO. Used on the replication thread. Owned by Replication. Silent below format version 3.
+// No IO. Used on the replication thread. Owned by Replication.
 #pragma once
 
 #include <map>
@@ -43,7 +43,7 @@ class PeerReports {
  private:
   void update_own(const cluster::Directory& directory);
   void compare_disks();
-  void send(MemberNumber to, const cluster::Directory& directory);
+  void send(MemberNumber to);
 
   ReplicationHost& host_;
   const ReplicationSettings& settings_;

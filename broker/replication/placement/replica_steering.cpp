@@ -33,7 +33,6 @@ void ReplicaSteering::tick(const cluster::Directory& directory) {
       steer(id, directory);
     } else {
       erase_if_removed(id);
-      if (!directory.supports(feature::damage_reports)) erase_if_damaged(id, directory);
     }
   }
 }

@@ -63,12 +63,8 @@ void SnapshotSender::start_due(const cluster::Directory& directory) {
         is_running = is_running || (each.to == to && each.group == id);
       }
       if (is_running || running >= transfers_max) continue;
-      Transfer& transfer = transfers_[++last_id_] = {id,
-                                                     to,
-                                                     has_data,
-                                                     directory.supports(feature::shared_payloads),
-                                                     now + chunk_timeout,
-                                                     is_dry_run};
+      Transfer& transfer =
+          transfers_[++last_id_] = {id, to, has_data, now + chunk_timeout, is_dry_run};
       transfer.chunk.term = group.term();
       transfer.chunk.transfer = last_id_;
       replicas_.touch(id).work.when_idle.emplace_back([this, number = last_id_] { open(number); });
@@ -84,8 +80,7 @@ void SnapshotSender::open(std::uint64_t id) {
   if (transfer.has_data) transfer.source = replica.machine.open_snapshot();
   if (transfer.has_data && !transfer.source) return void(transfers_.erase(found));
   if (transfer.is_dry_run) return read(id);
-  if (transfer.source && transfer.shares_payloads)
-    transfer.source->share_payloads(settings_.shared_payload_min);
+  if (transfer.source) transfer.source->share_payloads(settings_.shared_payload_min);
   transfer.chunk.position = replica.group.log().position_at(replica.applied());
   transfer.chunk.configuration = replica.group.log().configuration_at(replica.applied());
   replica.group.begin_snapshot(transfer.to, replica.applied());

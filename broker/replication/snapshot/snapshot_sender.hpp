@@ -40,7 +40,6 @@ class SnapshotSender {
     GroupId group = 0;
     MemberNumber to = 0;
     bool has_data = true;
-    bool shares_payloads = false;
     Instant deadline;
     bool is_dry_run = false;
     peer::SnapshotChunk chunk{};  // The latest one, without its data.

@@ -284,19 +284,6 @@ class ProtobufWalk {
     return end_list('}');
   }
 
-  // Messages in a oneof of the payload itself are kinds of report, such as a position and a battery
-  // status. Those add up to the state. Any other oneof is one value.
-  void clear_other_members(const FieldDescriptor& field, std::size_t depth) {
-    const bool is_report = depth == 1 && field.message_type() != nullptr;
-    const auto* const oneof = field.real_containing_oneof();
-    for (int i = 0; oneof != nullptr && i < oneof->field_count(); ++i) {
-      if (oneof->field(i) == &field) continue;
-      if (is_report && oneof->field(i)->message_type() != nullptr) continue;
-      append_json_text(out_, oneof->field(i)->name());
-      out_ += ":null,";
-    }
-  }
-
   // Takes no time for optional fields that are absent, however many the type has.
   bool write_object(const ProtoType& type, WireSpan values, std::size_t depth) {
     const auto is_scalar = [](const WireValue& each) { return each.field->message == nullptr; };
@@ -312,7 +299,6 @@ class ProtobufWalk {
       const WireSpan own = take_values(values, field);
       if (own.empty() && field.descriptor->is_required())
         return fail("required field " + field.descriptor->full_name() + " is missing");
-      if (target_ == ProtoTarget::exclusive_state) clear_other_members(*field.descriptor, depth);
       out_ += field.member;
       if (!write_field(field, own, depth) || !end_element()) return false;
     }

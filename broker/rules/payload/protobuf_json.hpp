@@ -40,8 +40,8 @@ struct ProtoType {
   std::vector<const ProtoField*> expected;
 };
 
-// See schema_for_state(). With `exclusive_state`, a member of a oneof clears the others.
-enum class ProtoTarget : std::uint8_t { record, state, exclusive_state };
+// See schema_for_state().
+enum class ProtoTarget : std::uint8_t { record, state };
 
 // An error is a clause about the payload, such as "it is empty".
 Result<ProtobufSchema::Decoded> protobuf_to_json(const ProtoType& type, BytesView payload,

@@ -9,7 +9,6 @@
 #include "broker/rules/payload/protobuf_json.hpp"
 #include "broker/rules/payload/state_schema.hpp"
 #include "broker/text/repair_utf8.hpp"
-#include "storage/base/behaviour_table.hpp"
 
 namespace naru::broker {
 
@@ -148,18 +147,17 @@ class LoadedSchema final : public ProtobufSchema {
 
 class StateProtobufSchema final : public ProtobufSchema {
  public:
-  StateProtobufSchema(std::shared_ptr<const LoadedSchema> loaded, ProtoTarget target)
-      : loaded_(std::move(loaded)), target_(target) {}
+  explicit StateProtobufSchema(std::shared_ptr<const LoadedSchema> loaded)
+      : loaded_(std::move(loaded)) {}
 
   Result<Decoded> decode(BytesView payload, std::size_t json_bytes_max) const override {
-    return loaded_->decode_for(target_, payload, json_bytes_max);
+    return loaded_->decode_for(ProtoTarget::state, payload, json_bytes_max);
   }
 
   const LoadedSchema* loaded() const { return loaded_.get(); }
 
  private:
   std::shared_ptr<const LoadedSchema> loaded_;
-  ProtoTarget target_;
 };
 
 const LoadedSchema* loaded_schema_of(const ProtobufSchema* schema) {
@@ -190,12 +188,10 @@ Descriptors types_outside_arrays(const ProtobufSchema* schema) {
 }  // namespace
 
 std::shared_ptr<const ProtobufSchema> schema_for_state(
-    const std::shared_ptr<const ProtobufSchema>& schema, Behaviour behaviour) {
+    const std::shared_ptr<const ProtobufSchema>& schema) {
   auto loaded = std::dynamic_pointer_cast<const LoadedSchema>(schema);
   if (!loaded) return schema;
-  const bool clears = applies(behaviour, Difference::oneof_clears_members);
-  return std::make_shared<StateProtobufSchema>(
-      std::move(loaded), clears ? ProtoTarget::exclusive_state : ProtoTarget::state);
+  return std::make_shared<StateProtobufSchema>(std::move(loaded));
 }
 
 std::vector<Bytes> merging_oneof_members(const ProtobufSchema* schema) {

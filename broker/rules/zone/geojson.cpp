@@ -92,7 +92,6 @@ class GeoJsonReader {
     if (const JsonSpan one = member_of(body, "geography"); one.kind != Kind::missing)
       return add_geography(one);
     if (member_of(root, "geography_json").kind != Kind::missing) return add_geography(root);
-    is_plain_document_ = true;
     add_features(root);
   }
 
@@ -139,9 +138,7 @@ class GeoJsonReader {
   void add_feature(const JsonSpan& feature) {
     feature_ = {{}, feature_.feature + 1};
     const JsonSpan properties = member_of(feature, "properties");
-    const JsonSpan names = member_of(properties, "name");
-    Bytes name = name_in(names);
-    feature_.is_gbfs_or_mds = !is_plain_document_ || name != text_of(names);
+    Bytes name = name_in(member_of(properties, "name"));
     if (name.empty()) name = text_of(member_of(properties, "title"));
     if (name.empty()) name = geography_name_;
     if (name.empty()) name = text_of(member_of(properties, "id"));
@@ -263,7 +260,6 @@ class GeoJsonReader {
   ZoneShape feature_;               // The name and place of the feature that is being read.
   std::optional<double> radius_m_;  // Its property.
   Bytes geography_name_;            // Of MDS. It names the features that have no name.
-  bool is_plain_document_ = false;
   std::size_t points_ = 0;
   std::optional<Error> error_;
 };

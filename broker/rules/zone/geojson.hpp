@@ -21,7 +21,6 @@ struct ZoneShape {
   std::vector<GeoRing> rings{};  // The outline, then the holes. Empty for a circle.
   GeoPoint centre{};
   double radius_m = 0;
-  bool is_gbfs_or_mds = false;  // Set if it, or its name, has a form that GeoJSON lacks.
 
   Error error(BytesView cause) const;  // Names the feature.
 };

@@ -3,7 +3,7 @@
 // A compact form of a zone's shapes, so that a city's file fits into one definition. It keeps the
 // names and the geometry, to a millionth of a degree (11 cm), in about four bytes a point.
 //
-// No IO. Pure functions. The form is a stored format, of feature::packed_zones.
+// No IO. Pure functions. The form is a stored format.
 #pragma once
 
 #include "broker/rules/zone/geojson.hpp"

@@ -27,7 +27,7 @@ struct CommandGuard {
   }
 };
 
-// The stored form of a guard with `for_s`, which always waits. Needs feature::guard_duration.
+// The stored form of a guard with `for_s`, which always waits.
 struct TimedGuard {
   CommandGuard guard;
 

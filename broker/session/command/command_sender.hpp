@@ -16,8 +16,7 @@
 
 namespace naru::broker {
 
-// The client that has sent a command by publishing. Its fields are a stored format, which needs
-// feature::published_commands.
+// The client that has sent a command by publishing. Its fields are a stored format.
 struct MqttSender {
   Bytes user;  // As a CommandGrant names it.
   Bytes client_id;
@@ -32,7 +31,7 @@ struct MqttSender {
   }
 };
 
-// Its fields are a stored format, which needs feature::command_senders.
+// Its fields are a stored format.
 struct CommandSender {
   Bytes name{};      // As in the audit stream, such as "token:backend". Empty if it is not known.
   Bytes token_id{};  // Distinguishes API tokens of one name. An MQTT sender has one too.

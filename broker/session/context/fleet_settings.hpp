@@ -10,7 +10,6 @@
 
 #include "broker/auth/command_signer.hpp"
 #include "broker/auth/device_credentials.hpp"
-#include "storage/base/behaviour.hpp"
 #include "storage/base/clock.hpp"
 
 namespace naru::broker {
@@ -50,7 +49,6 @@ struct FleetSettings {
   // Cleared while a starting node may lack definitions that were made through the API. An unknown
   // alert then does not count as deleted.
   bool are_definitions_confirmed = true;
-  Behaviour behaviour = newest_behaviour;  // It can change while narud runs.
   // These never change while narud runs. The URL is empty if firmware is not served.
   Bytes firmware_url{};
   bool fills_job_urls = false;

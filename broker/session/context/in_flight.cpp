@@ -2,7 +2,6 @@
 #include "broker/session/context/in_flight.hpp"
 
 #include "broker/session/context/shard_settings.hpp"
-#include "storage/base/behaviour_table.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
@@ -13,9 +12,8 @@ WindowLimits window_limits(const ShardSettings& settings, const WindowClient& cl
   constexpr std::uint32_t bytes_min = 16 << 10, bytes_max = 256 << 10;
   WindowLimits window{.messages = client.messages, .bytes = settings.max_inflight_bytes};
   if (client.is_v5 || settings.is_window_configured) return window;
-  if (client.is_bridge || applies(settings.fleet.behaviour, Difference::qos2_window_for_all))
-    window.qos2_messages = qos2_messages;
-  if (window.bytes == 0 && applies(settings.fleet.behaviour, Difference::window_follows_acks)) {
+  window.qos2_messages = qos2_messages;
+  if (window.bytes == 0) {
     window.follows_acks = true;
     window.bytes =
         client.keep_alive_s == 0
@@ -26,9 +24,8 @@ WindowLimits window_limits(const ShardSettings& settings, const WindowClient& cl
 }
 
 std::uint16_t member_window(const ShardSettings& settings, std::uint16_t messages) {
-  const bool is_raised = settings.is_window_configured &&
-                         applies(settings.fleet.behaviour, Difference::members_get_whole_window);
-  return std::min(messages, is_raised ? settings.max_inflight : limits::lent_at_once);
+  return std::min(messages,
+                  settings.is_window_configured ? settings.max_inflight : limits::lent_at_once);
 }
 
 }  // namespace naru::broker

@@ -34,7 +34,6 @@ struct WindowClient {
   std::uint16_t messages = 0;  // The lower of its Receive Maximum and ShardSettings::max_inflight.
   std::uint16_t keep_alive_s = 0;
   bool is_v5 = false;
-  bool is_bridge = false;
 };
 WindowLimits window_limits(const ShardSettings& settings, const WindowClient& client);
 // Returns how many messages of a shared subscription a member with that window may hold.

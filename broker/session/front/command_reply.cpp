@@ -14,9 +14,8 @@ std::optional<hop::CommandReply> parse_command_reply(FrontContext& context, cons
   const Bytes device{meaning.owner}, id{meaning.name};
   const auto reject = [&](const Bytes& reason) {
     context.report_denial(c, Denial::Kind::reply, topic, reason);
-    if (context.settings.cluster.supports(feature::gateways))
-      context.to_leader(cluster::lane_of(device))
-          .emplace_back(hop::UnreadableReply{device, id, reason});
+    context.to_leader(cluster::lane_of(device))
+        .emplace_back(hop::UnreadableReply{device, id, reason});
     return std::nullopt;
   };
   static const std::array paths = {JsonPath{Bytes{"state"}}, JsonPath{Bytes{"result"}}};

@@ -2,7 +2,6 @@
 
 #include "broker/session/context/command_route.hpp"
 #include "broker/session/hop/state_request.hpp"
-#include "storage/base/features_5.hpp"
 
 namespace naru::broker {
 
@@ -15,8 +14,7 @@ Denial denial_of(const Connection& c, Denial::Kind kind, BytesView topic, BytesV
 }  // namespace
 
 void FrontContext::offer_mapped_commands(const Connection& c) {
-  if (settings.fleet.mappings && settings.cluster.supports(feature::mapped_commands))
-    to_leader(c.lane).emplace_back(hop::RecipientReady{c.client_id});
+  if (settings.fleet.mappings) to_leader(c.lane).emplace_back(hop::RecipientReady{c.client_id});
 }
 
 void FrontContext::offer_commands(const Connection& c) {
@@ -26,7 +24,7 @@ void FrontContext::offer_commands(const Connection& c) {
 }
 
 void FrontContext::request_unanswered(const Connection& c) {
-  if (!settings.resends_commands || !settings.cluster.supports(feature::gateways)) return;
+  if (!settings.resends_commands) return;
   to_leader(c.lane).emplace_back(
       hop::CommandRequest{c.id, c.client_id, hop::CommandRequest::Scope::unanswered});
 }

@@ -141,10 +141,6 @@ ReasonCode Gateways::pass_to_lane(Connection& c, const mqtt::GatewayRequest& req
     context_.report_denial(c, Denial::Kind::publish, publish.topic, why);
     return reason;
   };
-  if (const auto usable =
-          require_feature(context_.settings.cluster.format_version, feature::gateways);
-      !usable)
-    return deny(ReasonCode::implementation_specific_error, usable.error().text);
   if (request.kind == Kind::attach) return attach(c, device);
   if (request.kind == Kind::detach) {
     detach(c, device, ReasonCode::normal_disconnection);
@@ -286,12 +282,6 @@ void Gateways::release(Connection& c) {
   if (!c.gateway) return;
   for (const auto& [device, since] : std::map{c.gateway->devices})
     detach(c, device, ReasonCode::unspecified_error);
-}
-
-void Gateways::follow_format(Connection& c) {
-  const bool was_refused = c.gateway && !c.gateway->bridge_node.empty() && !c.gateway->is_granted;
-  if (was_refused && context_.settings.cluster.supports(feature::gateways))
-    disconnector_.disconnect(c, ReasonCode::server_busy, "the format version has risen; reconnect");
 }
 
 void Gateways::stamp(Connection& c, storage::MessageView& view) {

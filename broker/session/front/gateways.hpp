@@ -47,8 +47,6 @@ class Gateways {
   void reload(Connection& c);
   // Detaches the device whose commands have this filter, which acl_http_url has denied.
   void revoke(Connection& c, BytesView filter);
-  // Disconnects a bridge that was refused the gateway protocol, once the format version allows it.
-  void follow_format(Connection& c);
   // Reports an attachment to the leader of the device's lane.
   void announce(const Connection& c, const Bytes& device, WallMillis since);
   void release(Connection& c);

@@ -27,7 +27,6 @@ void LeaderChange::apply() {
         (settings.cluster.can_publish() && c.subscriptions.pending_subscribes == 0)) {
       c.reading.unblock(ReadBlock::packet_order);
     }
-    if (c.is_accepted()) gateways_.follow_format(c);
     if (!c.is_accepted()) continue;
     if (has_lost_leader(c.lane)) on_leader_lost(c);
     // Accepted without a leader; its Attached is still in this shard's queue.

@@ -4,14 +4,11 @@
 #include "broker/session/context/command_topic.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/topics/result_topic.hpp"
-#include "storage/base/features_5.hpp"
 
 namespace naru::broker {
 
 TopicClass classify_result(const ShardSettings& settings, const Connection& c, BytesView topic) {
-  if (c.peer.own_bridge || topic.starts_with('$') ||
-      !settings.cluster.supports(feature::mapped_commands))
-    return {};
+  if (c.peer.own_bridge || topic.starts_with('$')) return {};
   for (const ResultTopic& each : *settings.fleet.result_topics) {
     const BytesView device = each.device_of(topic, c.client_id);
     if (!device.empty() && (each.via.empty() || own_user_of(c) == each.via))

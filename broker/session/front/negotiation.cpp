@@ -50,11 +50,10 @@ void negotiate(Connection& c, const mqtt::Connect& connect, const ShardSettings&
       mqtt::find_user_property(connect.user_properties, mqtt::commands_property)) {
     constexpr std::size_t node_digits = 16;
     c.as_gateway().bridge_node = mqtt::bridge_node(connect.user_properties).substr(0, node_digits);
-    c.gateway->is_granted = settings.cluster.supports(feature::gateways);
+    c.gateway->is_granted = true;
   }
   const std::uint16_t messages = std::min(terms.receive_maximum, settings.max_inflight);
-  c.outbound.window.set_limits(
-      window_limits(settings, {messages, terms.keep_alive_s, c.is_v5(), terms.is_bridge}));
+  c.outbound.window.set_limits(window_limits(settings, {messages, terms.keep_alive_s, c.is_v5()}));
 }
 
 void write_connack(Connection& c, bool session_present, const ShardSettings& settings,

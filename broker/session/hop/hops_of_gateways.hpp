@@ -1,7 +1,6 @@
 // broker/session/hop/hops_of_gateways.hpp
 //
-// The hops of gateways, and of commands that are sent outside a session's queue. All need
-// feature::gateways.
+// The hops of gateways, and of commands that are sent outside a session's queue.
 //
 // Values that are sent between nodes, so their fields never change.
 #pragma once

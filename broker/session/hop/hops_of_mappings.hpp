@@ -1,7 +1,7 @@
 // broker/session/hop/hops_of_mappings.hpp
 //
 // The hops that carry a mapped command; broker/fleet/mapping/lane_mappings.hpp has their order. The
-// last two belong to mapped_presence.hpp. All need feature::mapped_commands.
+// last two belong to mapped_presence.hpp.
 //
 // Values that are sent between nodes, so their fields never change.
 #pragma once

@@ -1,7 +1,7 @@
 // broker/session/hop/joined_report.hpp
 //
 // The packaged rules make a stream record and a report for `$state` of each message. They travel as
-// one hop, which needs feature::joined_reports.
+// one hop.
 //
 // The leader usually commits both in one unit, and answers once. Otherwise it answers for each with
 // `half_answer` set in the number, and the sender's LaneRouter awaits both answers.

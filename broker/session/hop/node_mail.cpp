@@ -53,11 +53,9 @@ struct HasItsMessages {
 // Puts a hop behind the others of a mail, without a message that one of them has.
 class Packer {
  public:
-  explicit Packer(bool joins_appends) : joins_appends_(joins_appends) {}
-
   void add(const Hop& hop, mail::Hops& mail) {
     const auto place = static_cast<std::uint32_t>(mail.hops.size());
-    const auto* const append = joins_appends_ ? std::get_if<hop::StreamAppend>(&hop) : nullptr;
+    const auto* const append = std::get_if<hop::StreamAppend>(&hop);
     const hop::StreamAppend* const previous = std::exchange(last_append_, append);
     if (append != nullptr && previous != nullptr && place != 0 &&
         append->message.message == previous->message.message) {
@@ -83,7 +81,6 @@ class Packer {
     mail.shared.push_back(shared);
   }
 
-  const bool joins_appends_;
   const hop::StreamAppend* last_append_ = nullptr;  // Null unless the last hop is an append.
   boost::unordered_flat_map<const storage::Message*, std::uint32_t> places_;
 };
@@ -113,14 +110,13 @@ Bytes encode_mail(const NodeMail& mail) {
   return bytes;
 }
 
-std::vector<Bytes> encode_hops(Place to, StoreMillis now, const std::vector<Hop>& hops,
-                               bool joins_appends) {
+std::vector<Bytes> encode_hops(Place to, StoreMillis now, const std::vector<Hop>& hops) {
   std::vector<Bytes> mails;
   constexpr std::size_t usual_hop_bytes = 384;
   NodeMail whole = mail::Hops{shard_in(to), now, {}, {}};
   auto& mail = std::get<mail::Hops>(whole);
   mail.hops.reserve(std::min(hops.size() * usual_hop_bytes, mail_bytes + mail_bytes / 8));
-  Packer packer{joins_appends};
+  Packer packer;
   for (const Hop& hop : hops) {
     packer.add(hop, mail);
     if (mail.hops.bytes().size() < mail_bytes && &hop != &hops.back()) continue;

@@ -90,7 +90,7 @@ struct Busy {  // The sender's shards are behind with what they have been sent, 
     a(is_busy);
   }
 };
-// The table that the sender has begun has only routes of lanes. It needs format version 3.
+// The table that the sender has begun has only routes of lanes.
 struct OnlyLaneRoutes {
   template <class Archive>
   void fields(Archive& /*a*/) {}
@@ -119,10 +119,8 @@ using NodeMail =
                  mail::Placed, mail::Moving, mail::Busy, mail::Leading, mail::OnlyLaneRoutes>;
 
 Bytes encode_mail(const NodeMail& mail);
-// With `joins_appends`, the appends of several rules carry their message once. That needs format
-// version 3.
-std::vector<Bytes> encode_hops(Place to, StoreMillis now, const std::vector<Hop>& hops,
-                               bool joins_appends = false);
+// The appends of several rules carry their message once.
+std::vector<Bytes> encode_hops(Place to, StoreMillis now, const std::vector<Hop>& hops);
 // of: whose they are; 0: the sender's own.
 std::vector<Bytes> encode_routes(std::vector<RouteNews> news, MemberNumber of = 0);
 bool decode_mail(BytesView bytes, NodeMail& mail);

@@ -15,7 +15,7 @@
 namespace naru::broker {
 
 // The note of an append to `$state` whose message did not come straight from its sender, if the
-// append has no ReportHead that can say so. It is no StreamNote, and needs feature::resent_reports.
+// append has no ReportHead that can say so. It is no StreamNote.
 inline constexpr std::uint8_t resent_report_note = 0x80;
 
 inline hop::StreamAppend append_to_state(BytesView device, const storage::MessageRef& message,

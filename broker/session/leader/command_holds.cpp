@@ -35,13 +35,11 @@ bool CommandHolds::is_from_earlier_run(const CommandRow& command) const {
 }
 
 bool CommandHolds::may_be_overdue(const CommandRow& command, const ShardSettings& settings) const {
-  const bool has_cluster_time =
-      settings.cluster.is_replicated && settings.cluster.supports(feature::cluster_time);
   const bool is_decided =
       is_clock_trusted_ && names_.of(command.device).contains({command.device, command.id});
   // Also after a start that has counted its downtime, because the run before it may not have.
   return is_decided || (start_.counts_downtime_automatically &&
-                        (has_cluster_time || is_from_earlier_run(command)));
+                        (settings.cluster.is_replicated || is_from_earlier_run(command)));
 }
 
 CommandHolds::Reason CommandHolds::reason(const LaneState& lane, const CommandRow& command) const {

@@ -8,7 +8,6 @@ namespace naru::broker {
 
 void CommandResults::note_rejection(LaneState& lane, const CommandRow& command,
                                     const CommandGuard& guard, UnitDraft& unit) {
-  if (!context_.settings.cluster.supports(feature::measurement_times)) return;
   MeasurementRow row{{MeasurementTimes{}}};
   for (CommandDelivery* const each : context_.deliveries)
     each->add_guard_times(command.device, guard, row.entries.front());
@@ -44,7 +43,6 @@ std::optional<MeasurementTimes> CommandResults::times_of(const LaneState& lane,
 }
 
 Bytes CommandResults::event_properties(const LaneState& lane, const CommandRow& command) const {
-  if (!context_.settings.cluster.supports(feature::measurement_times)) return {};
   MeasurementTimes times = times_of(lane, command).value_or(MeasurementTimes{});
   // A range that erases the command also covers a result that has come after the range.
   if (!times.empty()) times.add(command.created_at);

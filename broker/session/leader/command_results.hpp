@@ -21,7 +21,7 @@ class CommandResults {
                       UnitDraft& unit);
   void forget(LaneState& lane, const CommandRow& command, UnitDraft& unit);
 
-  // Returns nothing for a guard's rejection from before feature::measurement_times.
+  // Returns nothing for a guard's rejection that was stored below format 4.
   std::optional<MeasurementTimes> times_of(const LaneState& lane, const CommandRow& command) const;
   // Returns the properties for the command's event.
   Bytes event_properties(const LaneState& lane, const CommandRow& command) const;

@@ -25,7 +25,7 @@ class DeviceRows {
   static const Bytes* latest(const LaneState& lane, const DeviceSlot& slot, DeviceRowName name);
   // An empty value deletes the row.
   void put(LaneState& lane, DeviceRowName name, Bytes value, UnitDraft& unit);
-  // Writes a state as a change to its latest(). It needs feature::logged_reports.
+  // Writes a state as a change to its latest().
   void change_state(LaneState& lane, DeviceSlot& slot, const storage::StateChange& change,
                     UnitDraft& unit);
   StateChangeLog& changes() { return changes_; }

@@ -41,7 +41,7 @@ class LaneCommands {
   // Releases or cancels the held commands, and returns their number. A release trusts the clock.
   std::size_t decide_held(bool releases);
   void on_hold_erased(LaneState& lane, BytesView name);
-  // Pauses or resumes an open command, in a unit of its own. It needs feature::rollouts.
+  // Pauses or resumes an open command, in a unit of its own.
   void set_paused(LaneState& lane, const storage::CommandRow& row, bool is_paused);
   void on_pause_changed(LaneState& lane, BytesView name);
 

@@ -203,11 +203,7 @@ void LaneGroups::pass_on(Session& session, const Carried& message, std::uint8_t 
     return;
   }
   Carried offered = message;
-  // A node of an earlier release would take a declined offer for a new publish.
-  const ClusterView& nodes = context_.settings.cluster;
-  const bool is_understood =
-      declined || nodes.member == 0 || nodes.supports(feature::group_handback);
-  if (group.size() > 1 && is_understood) {
+  if (group.size() > 1) {
     const std::uint32_t first = declined ? declined->first : member->serial;
     offered = with_offer(
         view, {cluster::lane_of(session.client_id), session.number, first, member->serial});
@@ -404,9 +400,6 @@ void LaneGroups::requeue(LaneState& lane, Session& session, std::uint64_t number
 // The front authorizes a message only when it is sent. A user that keeps its send window full could
 // otherwise hold messages that it may not read for as long as it stays connected.
 void LaneGroups::recall_from_stalled_members() {
-  const AnswerKind kind = context_.settings.cluster.supports(feature::group_handback)
-                              ? AnswerKind::stalled
-                              : AnswerKind::returned;
   for (const auto& [key, backlog] : std::exchange(backlogs_, {})) {
     if (!context_.decides(key.first)) continue;
     LaneState& lane = context_.led(key.first);
@@ -425,7 +418,8 @@ void LaneGroups::recall_from_stalled_members() {
       backlogs_[key] = backlog;
     } else {
       for (const auto& [number, place] : unsent) {
-        requeue(lane, *session, number, answer_of(place, kind, lane.lane(), session->number));
+        requeue(lane, *session, number,
+                answer_of(place, AnswerKind::stalled, lane.lane(), session->number));
       }
     }
   }

@@ -97,9 +97,7 @@ void LaneQueues::stop_sending() {
   context_.each_lane([&](LaneState& lane) {
     if (!context_.decides(lane.lane())) return;
     save_sent(lane);
-    if (context_.units.is_replicated() &&
-        context_.settings.cluster.supports(feature::clean_stop_marks))
-      parts_.clients.note_clean_stop(lane);
+    if (context_.units.is_replicated()) parts_.clients.note_clean_stop(lane);
   });
 }
 

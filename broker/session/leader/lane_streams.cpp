@@ -36,10 +36,8 @@ void LaneStreams::failed(const storage::Record& record, const MessageRef& messag
 
 void LaneStreams::add_mark(LaneState& lane, StreamMarked mark, UnitDraft& unit) {
   const std::vector<TimeRun>& runs = lane.stream(mark.stream).runs().closed();
-  if (!runs.empty() && context_.settings.cluster.supports(feature::stream_time_runs))
-    unit.add(lane, TimeRunsPut{mark.stream, runs});
-  if (context_.settings.cluster.supports(feature::stream_facts))
-    unit.add(lane, lane.stream(mark.stream).sizes(mark.stream));
+  if (!runs.empty()) unit.add(lane, TimeRunsPut{mark.stream, runs});
+  unit.add(lane, lane.stream(mark.stream).sizes(mark.stream));
   unit.add(lane, std::move(mark));
 }
 

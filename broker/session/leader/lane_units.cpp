@@ -132,10 +132,7 @@ void LaneUnits::submit(PendingUnit pending, CommitUnit unit, bool urgent) {
   }
   pending.bytes = unit_bytes + unit.rows.size_bytes() + unit.parts.size() +
                   (unit.message ? unit.message->size() : 0);
-  if (is_proposed)
-    pending.bytes += replicated_.propose(
-        pending, settings_.cluster.supports(feature::shared_payloads) ? settings_.shared_payload_min
-                                                                      : SIZE_MAX);
+  if (is_proposed) pending.bytes += replicated_.propose(pending, settings_.shared_payload_min);
   bytes_ += pending.bytes;
   filters_ += pending.filters;
   if (is_proposed) return replicated_.add(std::move(pending));

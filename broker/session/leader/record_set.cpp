@@ -11,10 +11,7 @@ RecordSet::Entry entry_of(BytesView name, const RecordTable::Record* record) {
   return {Bytes{name}, record->version, record->value};
 }
 
-bool has_capacity_for(const RecordTable& table, BytesView name, const ClusterView& view) {
-  // An earlier release may still lead the lane, and counts all records together.
-  if (!view.supports(feature::large_record_set))
-    return table.records().size() < RecordSet::capacity;
+bool has_capacity_for(const RecordTable& table, BytesView name) {
   const std::size_t own = table.own_records().size();
   return name.starts_with(RecordSet::own_kind_mark)
              ? own < RecordSet::own_capacity
@@ -61,8 +58,7 @@ RecordSet::Verdict RecordSet::change(const Change& change, std::uint64_t request
   };
   if (change.if_version.value_or(current) != current) return refuse(Outcome::conflict);
   if (current == 0 && !change.value) return refuse(Outcome::missing);
-  if (current == 0 && !has_capacity_for(table, name, context_.settings.cluster))
-    return refuse(Outcome::full);
+  if (current == 0 && !has_capacity_for(table, name)) return refuse(Outcome::full);
   if (is_busy(*lane)) return refuse(Outcome::busy);
 
   storage::RecordRow row{name};

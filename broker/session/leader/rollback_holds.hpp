@@ -3,7 +3,7 @@
 // A lane that has lost its newest records can have open commands and campaigns that had ended or
 // were cancelled. They wait for the operator's decision. See CommandHolds.
 //
-// No IO. Needs feature::restored_holds.
+// No IO.
 #pragma once
 
 #include <optional>

@@ -20,10 +20,8 @@ inline StreamLane::Place reserve_position(const LaneContext& context, LaneState&
     unit.add(lane, storage::ConsumerPut{Bytes{name}, Bytes{gaps_consumer}, gaps->text()});
   }
   const StreamLane::Place place = stream.reserve(key, lane.offset_floor());
-  if (stream.dates().has_stored() || context.settings.cluster.supports(feature::stream_facts)) {
-    if (const auto until = stream.reserve_date(context.store_now))
-      unit.add(lane, storage::StreamDated{Bytes{name}, place.offset, *until});
-  }
+  if (const auto until = stream.reserve_date(context.store_now))
+    unit.add(lane, storage::StreamDated{Bytes{name}, place.offset, *until});
   return place;
 }
 

@@ -44,7 +44,7 @@ class ClusterClock {
   ClusterClock(MemberNumber self, Leads leads, FaultSwitch<PlantedFault> planted = {})
       : self_(self), leads_(std::move(leads)), planted_(planted) {}
 
-  // Probes and their replies travel on the control link, from format version 3 on.
+  // Probes and their replies travel on the control link.
   static bool is_probe(BytesView message);
   // Call several times a second. Returns a probe for all peers, or nothing.
   Bytes tick(const ClockReading& own);

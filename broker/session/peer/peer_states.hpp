@@ -98,7 +98,7 @@ class PeerStates {
   unsigned rebuilds_ = 0;
   bool held_ = false;
   bool is_replicated_ = false;
-  FormatVersion format_version_ = base_format_version;
+  FormatVersion format_version_ = format_version_min;
 };
 
 }  // namespace naru::broker

@@ -62,7 +62,7 @@ class RouteSync {
     next_parts_[{peer, of}] = 0;
   }
 
-  // Call after begin_table() of this node's own routes, from format version 3 on.
+  // Call after begin_table() of this node's own routes.
   void describe_table(MemberNumber peer) {
     if (!table_.has_clean_subscribers()) send_(peer, encode_mail(mail::OnlyLaneRoutes{}));
   }

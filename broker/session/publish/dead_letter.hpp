@@ -22,11 +22,6 @@ struct DeadLetter {
 // Begins the note of a message that a bridge could not send.
 inline Bytes bridge_note(BytesView local_client_id) { return "bridge " + Bytes{local_client_id}; }
 inline bool is_bridge_note(BytesView note) { return note.starts_with(bridge_note({})); }
-// Returns the local client ids of the bridges that take their dead letters back.
-inline std::vector<Bytes> redriving_bridges(const ShardSettings& settings) {
-  return settings.cluster.supports(feature::gateways) ? settings.bridge_clients
-                                                      : std::vector<Bytes>{};
-}
 
 struct Redriven {
   std::uint64_t taken = 0;     // By their rules, on their way to streams.

@@ -18,7 +18,7 @@ inline constexpr std::uint8_t drop_notice_qos = 1;
 
 // Returns the client ids of the sessions that get notices.
 inline std::span<const Bytes> drop_notice_clients(const ShardSettings& settings) {
-  if (!settings.can_be_gateway() || !settings.cluster.supports(feature::gateways)) return {};
+  if (!settings.can_be_gateway()) return {};
   return settings.bridge_clients;
 }
 

@@ -15,15 +15,10 @@ constexpr BytesView outcome_unknown =
     "a lane has lost its majority; unacknowledged publishes may or may not be stored";
 
 // On its way through links, logs and the store, a payload is in a node's memory about 16 times.
-// Below format version 3, every lane has copies of its own.
-bool fits_in_memory(const ShardSettings& settings, std::uint64_t bytes, std::size_t lanes) {
-  constexpr std::uint64_t copies = 16, copies_in_lane = 4, always_fits = 2u << 20;
+bool fits_in_memory(const ShardSettings& settings, std::uint64_t bytes) {
+  constexpr std::uint64_t copies = 16, always_fits = 2u << 20;
   const std::uint64_t limit = settings.limits.node_memory;
-  if (limit == 0) return true;
-  if (!settings.cluster.supports(feature::shared_payloads) &&
-      bytes * lanes * copies_in_lane > limit)
-    return false;
-  return bytes <= always_fits || bytes * copies <= limit;
+  return limit == 0 || bytes <= always_fits || bytes * copies <= limit;
 }
 
 }  // namespace
@@ -39,8 +34,7 @@ bool ReplicatedRouter::take_lanes(PublishPlan& plan) {
   if (plan.relayed.empty()) return true;
   sort_unique(plan.relayed);
   const bool can_be_refused = view.qos != 0 && repeat_of(plan.attempt) != Repeat::owed;
-  if (can_be_refused && !fits_in_memory(settings_, view.payload.size(), plan.relayed.size()))
-    return false;
+  if (can_be_refused && !fits_in_memory(settings_, view.payload.size())) return false;
   plan.has_queues = true;
   return true;
 }

@@ -9,7 +9,6 @@
 #include "broker/session/context/message_expiry.hpp"
 #include "broker/session/hop/joined_report.hpp"
 #include "broker/session/hop/state_request.hpp"
-#include "broker/session/publish/released_reports.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {
@@ -56,14 +55,14 @@ void date_unmerged(hop::StreamAppend& notice, std::span<const hop::StreamAppend>
   }
   if (earliest == 0) return;
   const ReportHead head{ReportHead::Kind::lost, {earliest, TimeSource::device_clock}};
-  notice.note_text = head.encode(rule, format_version_max);
+  notice.note_text = head.encode(rule);
 }
 
 hop::StreamAppend notice_of_unmerged(BytesView rule, BytesView device, MessageView report,
                                      Repeat repeat) {
   report.payload = "{}";
   hop::StreamAppend notice = append_to_state(device, storage::Message::make(report), repeat);
-  notice.note_text = ReportHead{ReportHead::Kind::lost, {}}.encode(rule, format_version_max);
+  notice.note_text = ReportHead{ReportHead::Kind::lost, {}}.encode(rule);
   return notice;
 }
 
@@ -86,8 +85,7 @@ hop::StreamAppend RuleEngine::append_of(const Rule& rule, Rule::Outcome&& outcom
     made.payload = *outcome.payload;
     message = storage::Message::make(made);
   }
-  if (!dead && rule.stream == state_stream)
-    outcome.note_text = outcome.head.encode(rule.name, format_version_max);
+  if (!dead && rule.stream == state_stream) outcome.note_text = outcome.head.encode(rule.name);
   const LaneId lane = cluster::lane_of(outcome.key);
   return {lane,
           dead ? Bytes{dead_letter_stream} : rule.stream,
@@ -180,9 +178,7 @@ std::span<hop::StreamAppend> RuleEngine::ask_all(std::span<const std::size_t> pl
   for (const std::size_t place : places) ask(place, kept, received, repeat, &notices);
   if (topic != nullptr && topic->kind != TopicKind::rule_input) {
     appends_.push_back(append_to_state(topic->name, kept, repeat));
-    if (passage_of(received) != storage::Passage::live &&
-        settings_.cluster.supports(feature::resent_reports))
-      appends_.back().note = resent_report_note;
+    if (passage_of(received) != storage::Passage::live) appends_.back().note = resent_report_note;
   } else if (topic != nullptr) {
     ingest(*topic, received, repeat);
   }
@@ -190,8 +186,8 @@ std::span<hop::StreamAppend> RuleEngine::ask_all(std::span<const std::size_t> pl
   if (!notices.empty())
     appends_.insert(appends_.begin(), std::move_iterator{notices.rbegin()},
                     std::move_iterator{notices.rend()});
-  if (settings_.cluster.supports(feature::joined_reports)) join_reports(appends_);
-  return finish();
+  join_reports(appends_);
+  return appends_;
 }
 
 std::span<hop::StreamAppend> RuleEngine::report_discarded(std::span<const std::size_t> places,
@@ -207,7 +203,7 @@ std::span<hop::StreamAppend> RuleEngine::report_discarded(std::span<const std::s
   }
   if (topic.kind == TopicKind::device_request || topic.kind == TopicKind::device_event)
     appends_.push_back(notice_of_unmerged(state_stream, topic.name, received, Repeat::none));
-  return finish();
+  return appends_;
 }
 
 RuleEngine::Preview RuleEngine::preview(std::span<const std::size_t> places,
@@ -236,14 +232,8 @@ RuleEngine::Preview RuleEngine::preview(std::span<const std::size_t> places,
     for (const Rule::Outcome& other : outcome.others) add(place, other);
   }
   cost_.grown_bytes = grown_bytes;  // Nothing is kept.
-  result.notices = finish();
+  result.notices = appends_;
   return result;
-}
-
-std::span<hop::StreamAppend> RuleEngine::finish() {
-  if (!settings_.cluster.supports(feature::report_evidence))
-    rewrite_reports(appends_, settings_.cluster.format_version);
-  return appends_;
 }
 
 void RuleEngine::ingest(const TopicClass& target, const MessageView& received, Repeat repeat) {
@@ -271,19 +261,16 @@ void RuleEngine::ingest(const TopicClass& target, const MessageView& received, R
   appends_.push_back(append_of({}, std::move(dead), message, repeat));
 }
 
-// The record gets a new sequence, or the target's readers would drop it as a repeat. A node of an
-// earlier release cannot skip it, so below format version 3 every reader of the stream gets it.
+// The record gets a new sequence, or the target's readers would drop it as a repeat.
 hop::StreamAppend RuleEngine::back_to_stream(const DeadLetter& letter, const SinkNote& was) const {
   Rule::Outcome outcome;
   outcome.key = letter.key;
   outcome.note_text = "sink " + Bytes{was.sink};
   if (!was.split.empty()) {
-    outcome.note = StreamNote::envelope;
     outcome.note_text.append(": ").append(was.split);
-    if (settings_.cluster.supports(feature::redriven_parts))
-      append_part_list(outcome.note_text, parse_part_list(letter.note, letter.note_text));
+    append_part_list(outcome.note_text, parse_part_list(letter.note, letter.note_text));
   }
-  if (settings_.cluster.supports(feature::redrive_to_sink)) outcome.note = StreamNote::redriven;
+  outcome.note = StreamNote::redriven;
   Rule rule;
   rule.stream = was.stream;
   return append_of(rule, std::move(outcome), letter.message, Repeat::none);
@@ -292,7 +279,7 @@ hop::StreamAppend RuleEngine::back_to_stream(const DeadLetter& letter, const Sin
 std::span<hop::StreamAppend> RuleEngine::ask_again(const DeadLetter& letter) {
   appends_.clear();
   redrive(letter);
-  return finish();
+  return appends_;
 }
 
 // A dead letter has lost its passage, so only a time of its own makes a report fit.
@@ -301,7 +288,7 @@ void RuleEngine::redrive(const DeadLetter& letter) {
   const auto sink = parse_sink_note(from);
   if (sink && !letter.is_sink_removed && settings_.stream_keys.contains(sink->stream))
     return appends_.push_back(back_to_stream(letter, *sink));
-  for (const Bytes& id : redriving_bridges(settings_)) {
+  for (const Bytes& id : settings_.bridge_clients) {
     if (!letter.note_text.starts_with(bridge_note(id) + ": ")) continue;
     return appends_.push_back({cluster::lane_of(id),
                                Bytes{bridge_stream},

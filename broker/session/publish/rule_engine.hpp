@@ -79,8 +79,6 @@ class RuleEngine {
   // These add to `appends_` too.
   void ingest(const TopicClass& target, const storage::MessageView& received, Repeat repeat);
   void redrive(const DeadLetter& letter);
-  // Returns `appends_`, in the form of the cluster's format version.
-  std::span<hop::StreamAppend> finish();
   hop::StreamAppend back_to_stream(const DeadLetter& letter, const SinkNote& was) const;
 
   const ShardSettings& settings_;

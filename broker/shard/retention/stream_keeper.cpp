@@ -206,9 +206,7 @@ void StreamKeeper::trim_by_size(const Bytes& stream, std::uint64_t limit) {
       });
     };
     // A node can also keep what the others leave unused, so a lane's move deletes nothing.
-    const bool can_ask =
-        !survey->led.all() && core.settings().cluster.supports(feature::stream_facts);
-    can_ask ? host->ask_bytes(stream, ~survey->led, trim) : trim(UINT64_MAX);
+    survey->led.all() ? trim(UINT64_MAX) : host->ask_bytes(stream, ~survey->led, trim);
   });
 }
 

@@ -47,7 +47,7 @@ struct Bench final : PeerCoreHost, PeerLinks, PeerShards, LaneMover {
     for (; !posted.empty(); posted.pop_front()) posted.front()();
   }
   void send_hop(std::uint32_t losses) {
-    core.send(place_of(2, 0), losses, {hop::FencePassed{1}}, 0, stored.format_version);
+    core.send(place_of(2, 0), losses, {hop::FencePassed{1}}, 0);
   }
   bool has_reported(PeerEvent::Kind kind) const { return std::ranges::count(events, kind) != 0; }
 

@@ -44,11 +44,8 @@ TEST_CASE("a value is fit only on proof", "[rules]") {
     const ReportHead head{ReportHead::Kind::sample, row.sample.within(row.message)};
     CHECK(is_fit(head.evidence) == row.is_fit);
     CHECK(head.evidence.measured_at <= now);
-    CHECK(ReportHead::decode(head.encode("rule", format_version_max)) == head);
+    CHECK(ReportHead::decode(head.encode("rule")) == head);
 
-    Evidence released = ReportHead::decode(head.encode("rule", 3)).evidence;
-    released.may_be_repeat = head.evidence.may_be_repeat;  // It travels as the append's note.
-    CHECK(is_fit(released) == row.is_fit);
     const Bytes batch = encode_batch(std::vector<BatchSample>{{row.sample, "{}"}});
     CHECK(is_fit(decode_batch(batch).at(0).evidence.within(row.message)) == row.is_fit);
   }

@@ -100,14 +100,14 @@ TEST_CASE("start: a clock is doubted if it is behind, or has lost its synchroniz
   CHECK_FALSE(start_at(ended - hour, false, runs, always).last_run.doubts_clock());
 }
 
-TEST_CASE("start: a doubt is stored only in a format that has its row") {
+TEST_CASE("start: a doubt is stored, also in a store of a format that lacked its row") {
   StoredRuns runs = seven_runs();
   runs.node.format =
       GENERATE(std::uint32_t{base_format_version}, std::uint32_t{format_version_max});
   storage::MemKv store;
   const StartDecision start = start_at(ended - hour, false, runs);
   REQUIRE(store.commit(start.first_rows, storage::Durability::synced).has_value());
-  CHECK(storage::read_clock_trust(store)->expects_sync == (runs.node.format == format_version_max));
+  CHECK(storage::read_clock_trust(store)->expects_sync);
 }
 
 TEST_CASE("start: the time since a run in 1970 is no downtime, even if it was the first") {

@@ -213,6 +213,7 @@ TEST_CASE("A claim counts when the directory has given the lane, however often i
 
 TEST_CASE("A directory's bytes are frozen", "[directory]") {
   Directory directory = of_members(1);
+  directory.format_version = base_format_version;
   REQUIRE(admit(directory, node(2)));
   REQUIRE(remove_member(directory, 2));
   REQUIRE(admit(directory, node(3)));
@@ -299,6 +300,7 @@ TEST_CASE("A member that is lost for good leaves its lanes to the others", "[dir
 
 TEST_CASE("Names are stored from format version 3 on", "[directory]") {
   Directory directory = of_members(2), again;
+  directory.format_version = base_format_version;
   const Bytes unnamed = encode_directory(directory);
   directory.members[1].name = "naru-1";
   CHECK(encode_directory(directory) == unnamed);

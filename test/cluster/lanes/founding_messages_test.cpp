@@ -51,6 +51,7 @@ std::vector<Golden> golden() {
       {JoinAsk{node(2)},
        "01 06 00 00 00 00 00 00 00 00 00 00 00 00 00 00 00 02 "
        "00 00 00 00 00 00 00 00 00 00 00 00 00 00 00 00 db0e"},
+      {AwaitsUpgrade{{1, 300}}, "01 07 01 ac02"},
   };
 }
 
@@ -109,6 +110,7 @@ TEST_CASE("A message that contradicts itself is refused", "[founding]") {
       Outbid{{}},
       Told{empty},
       JoinAsk{},
+      AwaitsUpgrade{},
   };
   for (const Message& message : messages) {
     CAPTURE(message.index());

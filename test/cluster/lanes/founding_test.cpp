@@ -184,6 +184,48 @@ TEST_CASE("Who completes another's founding without being in it joins that clust
   CHECK(said<JoinAsk>(outputs, 2) == std::vector{JoinAsk{node(1)}});
 }
 
+Directory outdated_directory(std::vector<NodeAt> members) {
+  Directory directory = directory_of(1, std::move(members));
+  directory.format_version = 4;
+  return directory;
+}
+
+TEST_CASE("An outdated directory rises once every member waits with it", "[founding]") {
+  using Numbers = std::vector<MemberNumber>;
+  const Directory old = outdated_directory({node(1), node(2), node(3)});
+  const founding::AwaitsUpgrade waits{old.version()};
+  One one{member_of(old)};
+  one.pass(Founding::answer_time);
+  CHECK(said<founding::AwaitsUpgrade>(one.stored_outputs(), 2) == std::vector{waits});
+  one.say(2, waits);
+  one.say(3, founding::AwaitsUpgrade{{old.version().term, old.number + 1}});
+  CHECK(one.core.awaited_members() == Numbers{3});
+  CHECK(said<Told>(one.stored_outputs(), 3) == std::vector{Told{old}});
+  one.core.on_peer_gone(node(2).node);  // It may return with its earlier release.
+  one.say(3, waits);
+  REQUIRE(one.core.awaited_members() == Numbers{2});
+  CHECK_FALSE(one.core.upgrade_without(3));
+
+  SECTION("the last member waits") { one.say(2, waits); }
+  SECTION("the last member is lost") { CHECK(one.core.upgrade_without(2)); }
+  const Outputs outputs = one.stored_outputs();
+  const Directory raised = one.disk.joined.value();
+  CHECK(raised.format_version == format_version_min);
+  CHECK(compare(old, raised) == Succession::newer);
+  CHECK(said<Told>(outputs, 3) == std::vector{Told{raised}});
+  one.say(3, waits);  // It has missed the directory.
+  CHECK(said<Told>(one.stored_outputs(), 3) == std::vector{Told{raised}});
+}
+
+TEST_CASE("A new node does not join an outdated cluster", "[founding]") {
+  One one{{}, 0};
+  one.say(2, Told{outdated_directory({node(2), node(3)})});
+  const Outputs outputs = one.stored_outputs();
+  CHECK(said<JoinAsk>(outputs, 2).empty());
+  REQUIRE(first<Founding::Refused>(outputs) != nullptr);
+  CHECK_THAT(first<Founding::Refused>(outputs)->reason, Catch::Contains("upgrade all its members"));
+}
+
 TEST_CASE("Two votes from one place of the list are one", "[founding]") {
   One one{{}, 5};
   one.core.on_peer({node(4), 4}, one.now);

@@ -5,8 +5,11 @@
 
 #include "storage/tables/stream_packs.hpp"
 
+#include <lz4.h>
 #include <catch2/catch.hpp>
 
+#include "storage/base/byte_reader.hpp"
+#include "storage/base/byte_writer.hpp"
 #include "storage/base/rng.hpp"
 #include "storage/kv/mem_kv.hpp"
 #include "storage/tables/schema.hpp"
@@ -19,15 +22,33 @@ std::map<Bytes, Bytes> rows_of(const std::unique_ptr<KvIterator>& at) {
   return rows;
 }
 
+// Returns the pack as format 3 has it.
+Bytes with_lz4(BytesView pack) {
+  ByteReader in{pack.substr(1)};
+  Bytes row{static_cast<char>(Packing::lz4)};
+  ByteWriter{row}.leb(in.leb());
+  const Bytes plain = decompress_zstd(in.rest()).value();
+  ByteWriter{row}.leb(plain.size());
+  const int size = static_cast<int>(plain.size()), bound = LZ4_compressBound(size);
+  Bytes block(static_cast<std::size_t>(bound), '\0');
+  const int written = LZ4_compress_default(plain.data(), block.data(), size, bound);
+  return row.append(block, 0, static_cast<std::size_t>(written));
+}
+
 // Offsets 1 to 200, without 90 to 99. One record is larger than a pack.
-void fill(MemKv& store, std::size_t pack_bytes, Packing packing = Packing::lz4) {
+void fill(MemKv& store, std::size_t pack_bytes, Packing packing = Packing::zstd) {
   Batch rows;
-  StreamPacker packer{rows, 7, "s", packing, pack_bytes};
+  StreamPacker packer{rows, 7, "s", pack_bytes};
   for (std::uint64_t offset = 1; offset <= 200; ++offset) {
     if (offset / 10 != 9)
       packer.add(offset, Bytes(offset == 50 ? 900 : 20, 'x') + std::to_string(offset));
   }
   packer.flush();
+  REQUIRE(store.commit(std::exchange(rows, {}), Durability::synced).has_value());
+  for (const auto& [key, value] : rows_of(store.scan(Family::stream, {}, {}))) {
+    if (packing == Packing::lz4 && packing_of_row(value) == Packing::zstd)
+      rows.put(Family::stream, key, with_lz4(value));
+  }
   rows.put(Family::stream, consumer_key(7, "s", "reader"), "\2 is not a pack");
   REQUIRE(store.commit(rows, Durability::synced).has_value());
 }

@@ -125,7 +125,7 @@ Outcome run_kick(ControlClient& broker, bool json, const ClientsOptions& options
 }
 
 Outcome run_forget(ControlClient& broker, bool json, const ClientsOptions& options) {
-  if (options.confirmation.is_needed(broker)) {
+  if (options.confirmation.is_needed()) {
     const auto client = broker.get(client_path(options.client_id));
     if (!client) return with_remedy(client.error(), who_is_there);
     const auto meant = options.confirmation.require(

@@ -65,7 +65,7 @@ std::string loss_text(const Json& lost) {
 
 Outcome run_restart_lanes(ControlClient& broker, bool json, const RestartOptions& options) {
   const auto& [is_forced, confirmation] = options;
-  if (is_forced && confirmation.is_needed(broker)) {
+  if (is_forced && confirmation.is_needed()) {
     const auto listed = broker.get("/v1/lanes/lost");
     if (!listed) return listed.error();
     const auto meant = confirmation.require(

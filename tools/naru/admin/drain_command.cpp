@@ -118,7 +118,7 @@ void add_drain_command(CLI::App& app, Invocation& invocation) {
        "done.\n"
        "If you interrupt it, the drain continues. If the node restarts, run it again to "
        "finish.\n"
-       "With behaviour 0.5, it waits while stopping all drained nodes would cost a majority.\n"});
+       "It waits while stopping all drained nodes would cost a majority.\n"});
   CLI::Option* const undo = command.add_flag("--undo", options->undo, "Accept clients again");
   add_rate_option(command, options->rate, "Disconnect at most this many clients a second")
       ->excludes(undo);

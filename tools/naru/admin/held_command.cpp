@@ -37,7 +37,7 @@ void print_held(const Json& held) {
 Outcome run_held(ControlClient& broker, bool json, const HeldOptions& options) {
   const std::string path = "/v1/held-commands";
   const bool decides = options.releases || options.cancels;
-  if (decides && options.confirmation.is_needed(broker)) {
+  if (decides && options.confirmation.is_needed()) {
     const auto listed = broker.get(path);
     if (!listed) return listed.error();
     if (options.releases) print_warnings(*listed);

@@ -47,7 +47,7 @@ Outcome run_list(ControlClient& broker, bool json, const RetainedOptions& option
 Outcome run_clear(ControlClient& broker, bool json, const RetainedOptions& options) {
   warn_of_asterisk(options.filter);
   const std::string path = "/v1/retained?filter=" + percent_encode(options.filter) + "&";
-  const bool lists_first = options.confirmation.is_needed(broker);
+  const bool lists_first = options.confirmation.is_needed();
   if (lists_first) {
     const auto list = collect_pages(broker, {.path = path, .name = "retained"});
     if (!list) return list.error();

@@ -11,7 +11,7 @@
 namespace naru::tools {
 namespace {
 
-// The status is still useful without the totals, which an earlier release does not have.
+// The status is still useful without the totals.
 void add_cluster_totals(ControlClient& broker, Json& status) {
   if (!status.contains("cluster")) return;
   const auto totals = broker.get("/v1/totals");

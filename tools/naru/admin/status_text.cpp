@@ -9,7 +9,6 @@
 #include <string_view>
 
 #include "broker/text/format_size.hpp"
-#include "storage/base/behaviour.hpp"
 #include "tools/naru/admin/nodes_text.hpp"
 #include "tools/naru/admin/usage_text.hpp"
 #include "tools/naru/cli/member_labels.hpp"
@@ -95,15 +94,6 @@ std::string summarize_node(const Json& status) {
   const std::uint64_t uptime = read_status_count(status, "node.uptime_s");
   if (uptime != 0) append_status_item(text, "up " + format_status_seconds(uptime));
   return text;
-}
-
-// Empty for the newest behaviour, and for a broker of a release that has none.
-std::string summarize_behaviour(const Json& status) {
-  if (!status.contains("behaviour")) return {};
-  const std::string name = member_cell(status, "behaviour");
-  if (parse_behaviour(name).value_or(newest_behaviour) == newest_behaviour) return {};
-  return name + ", an earlier release's defaults; read upgrades.md before you set `behaviour " +
-         std::string{name_of(newest_behaviour)} + "`";
 }
 
 // Counts the members by state. Empty if the node is not in a cluster.
@@ -317,7 +307,6 @@ std::string status_text(const Json& status, const Json& nodes) {
   for (const Json& warning : find_member(status, "warnings"))
     append_status_row(out, "warning", cell(warning));
   append_status_row(out, "node", summarize_node(status));
-  append_status_row(out, "behaviour", summarize_behaviour(status));
   append_status_row(out, "members", summarize_members(nodes));
   append_status_row(out, "drained", drained_text(nodes));
   if (const Json cluster = find_member(status, "cluster"); cluster.is_object()) {

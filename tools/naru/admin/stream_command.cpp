@@ -97,7 +97,7 @@ Outcome run_consumers(ControlClient& broker, bool json, const StreamOptions& opt
 
 Result<void> confirm_clear(ControlClient& broker, const std::string& name,
                            const Confirmation& confirmation) {
-  if (!confirmation.is_needed(broker)) return {};
+  if (!confirmation.is_needed()) return {};
   const auto answer = broker.get("/v1/streams");
   if (!answer) return answer.error();
   for (const Json& stream : find_member(*answer, "streams")) {

@@ -7,7 +7,6 @@
 #include <unistd.h>
 #include <CLI/CLI.hpp>
 
-#include "storage/base/behaviour_table.hpp"
 #include "tools/naru/cli/control_client.hpp"
 #include "tools/naru/cli/output.hpp"
 
@@ -34,25 +33,10 @@ bool is_typed() {
   return getpgid(command) == command;
 }
 
-bool is_on_terminal() { return isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1; }
-
-Behaviour read_behaviour(ControlClient& broker) {
-  const auto status = broker.get("/v1/status");
-  if (!status) return newest_behaviour;
-  const Json version = find_member(*status, "format_version");
-  if (!status->contains("behaviour") && version.is_number())
-    return implied_behaviour(version.get<FormatVersion>());
-  return parse_behaviour(member_cell(*status, "behaviour")).value_or(newest_behaviour);
-}
-
 }  // namespace
 
-bool is_typed_on_terminal() { return is_on_terminal() && is_typed(); }
-
-bool may_ask(ControlClient& broker) {
-  if (!is_on_terminal()) return false;
-  return applies(read_behaviour(broker),
-                 is_typed() ? Difference::typed_command_asks : Difference::script_asks);
+bool is_typed_on_terminal() {
+  return isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1 && is_typed();
 }
 
 bool ask_yes_or_no(const ControlClient& broker, const std::string& question) {
@@ -70,18 +54,15 @@ void Confirmation::add_flag(CLI::App& command) {
                        : "Confirm; without it, a typed command asks first");
 }
 
-bool Confirmation::asks(ControlClient& broker) const {
-  if (!asks_) asks_ = may_ask(broker);
-  return *asks_;
+bool Confirmation::is_needed() const {
+  return !has_yes_ && (in_script_ == InScript::needs_yes || is_typed_on_terminal());
 }
 
-bool Confirmation::is_needed(ControlClient& broker) const {
-  return !has_yes_ && (in_script_ == InScript::needs_yes || asks(broker));
-}
-
-Result<void> Confirmation::require(ControlClient& broker, const std::string& consequence) const {
-  if (!is_needed(broker)) return {};
-  if (!asks(broker)) return Error{Errc::refused, consequence + "; nothing was done without --yes"};
+Result<void> Confirmation::require(const ControlClient& broker,
+                                   const std::string& consequence) const {
+  if (!is_needed()) return {};
+  if (!is_typed_on_terminal())
+    return Error{Errc::refused, consequence + "; nothing was done without --yes"};
   print_error(consequence);
   if (!ask_yes_or_no(broker, "Continue?")) return Error{Errc::refused, "nothing was done"};
   return {};

@@ -1,13 +1,12 @@
 // tools/naru/cli/confirmation.hpp
 //
-// Confirmation stands before a step that cannot be undone, such as deleting records. If
-// may_ask(), it states the consequence and asks. `--yes` answers in advance.
+// Confirmation stands before a step that cannot be undone, such as deleting records. If a person
+// has typed the command, it states the consequence and asks. `--yes` answers in advance.
 //
 // Edge: reads standard input and /proc, and writes to stderr. Lives on the one thread of naru.
 // Owned by: the options of a command.
 #pragma once
 
-#include <optional>
 #include <string>
 
 #include "storage/base/result.hpp"
@@ -23,13 +22,8 @@ class ControlClient;
 // Returns true if a person has typed this command at a prompt.
 bool is_typed_on_terminal();
 
-// Returns true if standard input and stderr are terminals, and the broker's behaviour has questions
-// for this caller: a person who has typed the command, or a script. Only on a terminal does it
-// request the status. If that fails, the newest behaviour applies.
-bool may_ask(ControlClient& broker);
-
 // Asks on stderr, and names the broker's context. Returns true only for the answer "y" or "yes".
-// REQUIRES: may_ask().
+// REQUIRES: is_typed_on_terminal().
 bool ask_yes_or_no(const ControlClient& broker, const std::string& question);
 
 class Confirmation {
@@ -44,18 +38,15 @@ class Confirmation {
 
   // Returns false if require() would succeed at once. The caller can then skip the requests that
   // only describe the consequence.
-  bool is_needed(ControlClient& broker) const;
+  bool is_needed() const;
 
   // Succeeds if the step may be taken. Otherwise the error is `refused`, which exits with status 1.
   // `consequence` is a clause such as "all 12 records of 'a' would be lost".
-  Result<void> require(ControlClient& broker, const std::string& consequence) const;
+  Result<void> require(const ControlClient& broker, const std::string& consequence) const;
 
  private:
-  bool asks(ControlClient& broker) const;
-
   InScript in_script_;
   bool has_yes_ = false;
-  mutable std::optional<bool> asks_;  // The result of may_ask(), once it was needed.
 };
 
 }  // namespace naru::tools

@@ -15,7 +15,7 @@ Result<std::vector<RuleVerdict>> try_rules(const broker::Config& config,
       if (!read) return Error{read.error().code, "rule " + rule.name + ": " + read.error().text};
       table = *read;
     }
-    auto verdict = broker::try_rule(rule, table.get(), message, config.behaviour_or_newest());
+    auto verdict = broker::try_rule(rule, table.get(), message);
     if (!verdict) return verdict.error();
     verdicts.push_back(std::move(*verdict));
   }

@@ -9,7 +9,6 @@
 #include "cluster/lanes/lane_id.hpp"
 #include "cluster/lanes/lane_log.hpp"
 #include "storage/kv/commit_batch.hpp"
-#include "storage/tables/behaviour_record.hpp"
 #include "storage/tables/meta.hpp"
 #include "storage/tables/retained.hpp"
 #include "storage/tables/schema.hpp"
@@ -305,9 +304,6 @@ Result<ImportCounts> Importer::run() {
   // Store time begins as the wall's, so that mosquitto's times are store times.
   Batch time;
   time.put(Family::meta, time_key, encode_row(TimeRow{times_.wall, times_.wall}));
-  // The store's format alone would imply the behaviour of an earlier release.
-  time.put(Family::meta, definitions_key,
-           encode_row(single_row_of(with_behaviour({}, newest_behaviour))));
   committed_ = store_.commit(time, Durability::written);
   sort_out();
   for (auto& [id, target] : targets_) {

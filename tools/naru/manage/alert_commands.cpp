@@ -112,7 +112,7 @@ Outcome try_alert(ControlClient& broker, bool json, const AlertOptions& options)
 }  // namespace
 
 std::string distance_cell(const Json& trip, std::string_view path) {
-  // A trip of release 0.3.0 has no `distance_source`.
+  // A trip that release 0.3.0 has stored has no `distance_source`.
   const bool is_unknown = trip.contains("distance_source") && trip.at("distance_source").is_null();
   return is_unknown && output_shape(false) == Shape::aligned ? "-" : member_cell(trip, path);
 }

@@ -40,7 +40,7 @@ std::string ended_connections_text(const Json& ban) {
 }
 
 Result<void> confirm_ban(ControlClient& broker, const BanOptions& options, const Json& body) {
-  if (!is_typed_on_terminal() || !options.confirmation.is_needed(broker)) return {};
+  if (!options.confirmation.is_needed()) return {};
   const auto ban = broker.call({.method = "PUT",
                                 .path = ban_path(options) + "?dry_run=true",
                                 .body = json_text(body),

@@ -144,8 +144,7 @@ std::string preview_text(const Json& dry_run) {
 
 // Returns the dry run, or the campaign that was started. Reports slips before it starts one.
 Result<Json> review_and_post(ControlClient& broker, const CampaignOptions& options, Json body) {
-  const bool reviews =
-      options.is_dry_run || options.is_list || options.confirmation.is_needed(broker);
+  const bool reviews = options.is_dry_run || options.is_list || options.confirmation.is_needed();
   auto answer = post_campaign(broker, body, reviews);
   if (!answer) return answer;
   warn_of_unknown_devices(*answer);

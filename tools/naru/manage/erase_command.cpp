@@ -19,12 +19,10 @@ struct EraseOptions {
 
 std::string describe_erasure(const Json& answer) {
   std::string text;
-  const Json counts = answer.value("erased", Json::object());
+  const Json counts = answer.at("erased");
   for (const auto& [kind, count] : counts.items()) {
     if (count != 0) text += "  " + kind + ": " + cell(count) + "\n";
   }
-  // A broker of an earlier release sends neither list.
-  if (!answer.contains("left")) return text + "Sinks and backups keep their copies.\n";
   text += "Left:\n";
   for (const Json& left : answer.at("left")) {
     text += "  " + member_cell(left, "kind") + ": ";
@@ -36,18 +34,6 @@ std::string describe_erasure(const Json& answer) {
     text += member_cell(left, "reason") + "\n";
   }
   return text;
-}
-
-// A broker of 0.4.0 or earlier refuses `all`, and erases the whole device without it.
-Result<Json> request_erasure(ControlClient& broker, const std::string& path, bool is_whole) {
-  const auto request = [&](const char* more) {
-    return broker.call({.method = "DELETE", .path = path + more, .limit = cluster_change_time});
-  };
-  if (!is_whole) return request("");
-  Result<Json> answer = request("&all=true");
-  if (answer || answer.error().text.find("parameter 'all' is not one of") == std::string::npos)
-    return answer;
-  return request("");
 }
 
 Outcome run_erase(ControlClient& broker, bool json, const EraseOptions& options) {
@@ -75,7 +61,8 @@ Outcome run_erase(ControlClient& broker, bool json, const EraseOptions& options)
     print_error(what + " would be erased permanently; nothing was done without --yes");
     return ExitCode::not_done;
   }
-  const auto erased = request_erasure(broker, path, options.all);
+  if (options.all) path += "&all=true";
+  const auto erased = broker.call({.method = "DELETE", .path = path, .limit = cluster_change_time});
   if (!erased) return erased.error();
   const bool was_known = erased->value("known", false);
   if (json) {

@@ -102,7 +102,7 @@ Outcome revoke_token(ControlClient& broker, bool json, const TokenOptions& optio
   const SenderOptions sender{"token:" + options.name, member_cell(*answer, "id")};
   if (answer->contains("open_commands") &&
       (options.cancels_commands ||
-       offer_cancellation(broker, *answer, sender, !json && may_ask(broker)))) {
+       offer_cancellation(broker, *answer, sender, !json && is_typed_on_terminal()))) {
     const auto cancelled = cancel_by_sender(broker, sender);
     if (!cancelled) {
       offer_cancellation(broker, *answer, sender, false);

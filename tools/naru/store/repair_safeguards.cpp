@@ -72,7 +72,7 @@ Result<bool> complete_rows(const std::string& directory, Gaps gaps) {
   if (!withdrawn) return withdrawn.error();
   const auto node = storage::next_incarnation(**store, 0);
   if (!node) return node.error();
-  return supports(node->format_version(), feature::restored_holds);
+  return node->format_version() >= stored_since::command_holds;
 }
 
 }  // namespace

@@ -25,8 +25,8 @@ struct FiveMembers {
   }
 
   void drain_self() { status.is_draining = status.roles[0].is_draining = true; }
-  std::optional<StopObstacle> find_obstacle(Behaviour behaviour = Behaviour::release_0_5) const {
-    return find_stop_obstacle(status, members, 1, behaviour);
+  std::optional<StopObstacle> find_obstacle() const {
+    return find_stop_obstacle(status, members, 1);
   }
 
   std::vector<MemberFacts> members;
@@ -62,7 +62,6 @@ TEST_CASE_METHOD(FiveMembers, "Only a drained voter of the same group blocks a d
   status.roles[1].is_draining = true;
   CHECK(list_stop_conflicts(status, members, 1) == Numbers{2});
   CHECK_THAT(find_obstacle().value().explanation, Catch::StartsWith("node 2 "));
-  CHECK_FALSE(find_obstacle(Behaviour::release_0_4));
   status.groups[0] = {3, {1, 2, 3, 4, 5}, {1, 2, 3, 4, 5}, true};
   status.roles[3].is_draining = false;
   CHECK_FALSE(find_obstacle());
@@ -73,7 +72,6 @@ TEST_CASE_METHOD(FiveMembers, "Only a drained voter of the same group blocks a d
 TEST_CASE_METHOD(FiveMembers, "A drain is not safe before the cluster log has it", "[api]") {
   status.is_draining = true;
   CHECK(find_obstacle().value().is_catching_up);
-  CHECK_FALSE(find_obstacle(Behaviour::release_0_4));
   drain_self();
   CHECK_FALSE(find_obstacle());
 }

@@ -98,7 +98,7 @@ TEST_CASE("The members of a cluster are told, and what is wrong with them", "[ht
         R"("linked":false,"lanes":85,"serving":true,"disk_ok":true}],)"
         R"("problems":["node 3 (10.0.0.3:7883) is dead: the sessions, streams and commands of )"
         R"(its 85 lanes wait for it. Start it; if it is permanently lost: naru nodes --forget 3"],)"
-        R"("format_version":5,"max_format_version":5,"format_held_by":[],"behaviour":"0.5",)"
+        R"("format_version":6,"max_format_version":6,"format_held_by":[],"behaviour":"0.5",)"
         R"("own_problems":[],"own_warnings":[],)"
         R"("cluster":{"state":"outage","replicated":false,"notice":"this cluster is unreplicated: )"
         R"(each lane has one copy, which is lost with its node's disk. With three members, run )"

@@ -90,12 +90,11 @@ TEST_CASE("DiskWatch lets a large disk fill until few gigabytes are free", "[dis
   CHECK(bench.watch.percent() == 99);
 }
 
-TEST_CASE("DiskWatch keeps to the share with a set threshold or an old behaviour", "[disk]") {
-  const std::string key = GENERATE("", "stream_disk_percent", "ledger_disk_percent");
+TEST_CASE("DiskWatch keeps to the share with a set threshold ", "[disk]") {
+  const std::string key = GENERATE("stream_disk_percent", "ledger_disk_percent");
   Config config = usual();
-  if (!key.empty()) config.places.by_key[key] = {};
+  config.places.by_key[key] = {};
   DiskWatch watch{config, [] { return DiskSpace{82'000'000'000, 18'000'000'000}; }};
-  if (key.empty()) watch.use_behaviour(Behaviour::release_0_4);
   watch.look();
   CHECK(watch.room() == no_streams);
 }

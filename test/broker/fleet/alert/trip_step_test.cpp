@@ -138,7 +138,7 @@ TEST_CASE("a trip without positions has no distance", "[alert]") {
   Drive drive{{}, {by_speed}};
   drive.batch({{1, R"({"speed":30})"}, {9, R"({"speed":0})"}, {10, R"({"speed":null})"}});
   REQUIRE(drive.events() == "-drive@9");
-  CHECK_THAT(drive.json(0), Contains(R"("distance_m":null,)"));
+  CHECK_THAT(drive.json(0), Contains(R"("distance_m":0,"distance_source":null,)"));
 }
 
 }  // namespace naru::broker::trip_step_test

@@ -77,14 +77,6 @@ TEST_CASE("silence of a device, of one signal, and in one state", "[alert]") {
   CHECK(drive.events() == "+gps@11 +any@18 -any@30 +any@40 +on@41");
 }
 
-TEST_CASE("with behaviour 0.4, a reported null is a value, as in a rule", "[alert]") {
-  Drive drive{{{"gear", "shift in ('D', 'R')"}, {"ajar", "shift != 'D' and door != 'shut'"}},
-              {},
-              {Behaviour::release_0_4}};
-  drive.batch({{1, R"({"shift":"D"})"}, {2, R"({"shift":null})"}});
-  CHECK(drive.events() == "+gear@1 -gear@2");
-}
-
 TEST_CASE("an alternative whose field was never reported keeps no alert open", "[alert]") {
   const Bytes when =
       GENERATE("alarm = 'sos' or panic = 'sos'", "not (panic != 'sos' and alarm != 'sos')",

@@ -42,8 +42,7 @@ struct GuardBench : command_dialogue::Bench {
     view.topic = "telemetry";
     view.payload = payload;
     hop::StreamAppend append = append_to_state(device, storage::Message::make(view), Repeat::none);
-    append.note_text =
-        ReportHead{{}, Evidence::of_arrival()}.encode("last-state", format_version_max);
+    append.note_text = ReportHead{{}, Evidence::of_arrival()}.encode("last-state");
     send(std::move(append));
   }
   void doubt_clock() { core.fleet().on_clock_doubted(wall + 100'000); }

@@ -34,8 +34,7 @@ struct TelemetryBench : command_dialogue::Bench {
     view.topic = "telemetry";
     view.payload = payload;
     hop::StreamAppend append = append_to_state(key, storage::Message::make(view), Repeat::none);
-    append.note_text =
-        ReportHead{{}, Evidence::of_arrival()}.encode("last-state", format_version_max);
+    append.note_text = ReportHead{{}, Evidence::of_arrival()}.encode("last-state");
     return append;
   }
   void report(BytesView payload) {

@@ -27,8 +27,7 @@ struct Sent {
   }
 
   const SharedBatch batch =
-      pack_batch(Bytes(entry_bytes, 'a') + Bytes(entry_bytes, 'b') + Bytes(entry_bytes, 'c'),
-                 storage::Packing::zstd);
+      pack_batch(Bytes(entry_bytes, 'a') + Bytes(entry_bytes, 'b') + Bytes(entry_bytes, 'c'));
   BeatWriter writer;
 };
 
@@ -121,7 +120,7 @@ TEST_CASE("A full beat takes heartbeats and no more entries", "[replication]") {
 }
 
 TEST_CASE("An entry that stays in its log lets go of its batch", "[replication]") {
-  SharedBatch batch = pack_batch("firstsecond", storage::Packing::zstd);
+  SharedBatch batch = pack_batch("firstsecond");
   const std::weak_ptr<const raft::EntryBatch> kept = batch;
   raft::Log log{{}, {}};
   log.append({1, 0, BatchSlice{0, 5, 6}.in({std::exchange(batch, {})}), {}});

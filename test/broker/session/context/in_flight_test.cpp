@@ -38,14 +38,6 @@ TEST_CASE("An MQTT 3 client gets nothing while it has 20 QoS 2 messages", "[wind
   CHECK(window.has_room());
 }
 
-TEST_CASE("An earlier behaviour limits QoS 2 only for bridges", "[window]") {
-  ShardSettings settings;
-  settings.fleet.behaviour = GENERATE(Behaviour::release_0_3, Behaviour::release_0_4);
-  const bool is_bridge = GENERATE(false, true);
-  InFlight window{window_limits(settings, {any_number, 60, false, is_bridge})};
-  CHECK(fill(window, 2, 10) == (is_bridge ? 20U : any_number));
-}
-
 TEST_CASE("The first window of an MQTT 3 client follows its keep-alive", "[window]") {
   const auto [keep_alive_s, kilobytes] = GENERATE(
       table<std::uint16_t, std::size_t>({{1, 16}, {15, 60}, {60, 240}, {600, 256}, {0, 256}}));
@@ -77,13 +69,12 @@ TEST_CASE("The window shrinks again when the link becomes slow", "[window]") {
   CHECK(run(3'000, 100) == 240);
 }
 
-TEST_CASE("MQTT 5, a configured limit and an earlier behaviour replace the defaults", "[window]") {
+TEST_CASE("MQTT 5 and a configured limit replace the defaults", "[window]") {
   ShardSettings settings;
   InFlight of_v5{window_limits(settings, {any_number, 60, true})};
   CHECK(fill(of_v5, 2, kilobyte) == any_number);
   std::size_t expected = any_number;
   SECTION("max_inflight_messages") { settings.is_window_configured = true; }
-  SECTION("behaviour") { settings.fleet.behaviour = Behaviour::release_0_4; }
   SECTION("max_inflight_bytes") {
     settings.max_inflight_bytes = 500 * kilobyte;
     expected = 500;
@@ -99,8 +90,6 @@ TEST_CASE("max_inflight_messages raises the window of a group's member", "[windo
   settings.is_window_configured = true;
   CHECK(member_window(settings, any_number) == 1'000);
   CHECK(member_window(settings, 1) == 1);
-  settings.fleet.behaviour = Behaviour::release_0_4;
-  CHECK(member_window(settings, 1'000) == 64);
 }
 
 }  // namespace naru::broker::in_flight_test

@@ -116,14 +116,6 @@ TEST_CASE("The status summary escapes control characters", "[tools]") {
   CHECK_THAT(text, Catch::Contains("problem    peer sent \\x1b[2J\\nhealth\n"));
 }
 
-TEST_CASE("The status summary names a behaviour that is not the newest", "[tools]") {
-  Json status = idle_status();
-  status["behaviour"] = "0.5";
-  CHECK_THAT(status_text(status, Json()), !Catch::Contains("behaviour"));
-  status["behaviour"] = "0.3";
-  CHECK_THAT(status_text(status, Json()), Catch::Contains("\nbehaviour  0.3, an earlier release"));
-}
-
 TEST_CASE("The status summary tolerates missing members", "[tools]") {
   CHECK_THAT(status_text(Json::object(), Json()), Catch::StartsWith("health     -\n"));
 }

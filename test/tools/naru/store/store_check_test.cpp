@@ -46,7 +46,7 @@ TEST_CASE("A check of good rows finds nothing wrong", "[store_check]") {
   MemKv store;
   put(store, Family::stream, stream_key(3, "s", 1), stream_row());
   put(store, Family::session, session_key(3, "car1"), encode_row(SessionRow{}));
-  put(store, Family::meta, node_key, encode_row(NodeRow{7, store_format, 3}));
+  put(store, Family::meta, node_key, encode_row(NodeRow{7, format_version_min, 3}));
   put(store, Family::meta, time_key, encode_row(TimeRow{5'000, 6'000}));
   put(store, Family::meta, stop_key, encode_row(StopRow{3}));
   put(store, Family::meta, clock_key, encode_row(ClockRow{{{5'000, 6'000}}}));
@@ -106,7 +106,7 @@ TEST_CASE("A number is missing from a queue unless its client is done with it", 
 
 TEST_CASE("A check reads the node's own rows", "[store_check]") {
   MemKv store;
-  const Bytes node = encode_row(NodeRow{7, store_format, 3});
+  const Bytes node = encode_row(NodeRow{7, format_version_min, 3});
   const auto [key, value] = GENERATE_COPY(values<std::pair<Bytes, Bytes>>({
       {Bytes{node_key}, node.substr(0, node.size() - 1)},
       {Bytes{node_key}, encode_row(NodeRow{7, format_version_max + 1, 3})},

@@ -1,0 +1,16 @@
+// storage/base/features_6.hpp
+//
+// The features of format version 6, which is not released yet. The comment of a feature says what
+// happens at version 5. A feature without a comment is refused there.
+//
+// Include this header only from .cpp files, so that a new feature compiles few files again.
+#pragma once
+
+#include "storage/base/format_version.hpp"
+
+namespace naru::feature {
+
+// Release 0.5.0 can still open the store and follow its recorded behaviour, so a start warns of it.
+inline constexpr Feature one_behaviour{6, "ignoring a recorded behaviour"};
+
+}  // namespace naru::feature
