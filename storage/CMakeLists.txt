@@ -1,4 +1,4 @@
-naru_library(base APART log.cpp USES spdlog::spdlog Threads::Threads)
+naru_library(base APART log.cpp USES OpenSSL::Crypto spdlog::spdlog Threads::Threads)
 
 set(FOR_TESTS fault_kv.cpp power_loss_fs.cpp)
 naru_library(kv EXCEPT ${FOR_TESTS} USES ${ROCKSDB_LIBRARY})
