@@ -1,11 +1,14 @@
 #include "broker/mqtt/transport/websocket_upgrade.hpp"
 
 #include <algorithm>
-#include <optional>
-#include <utility>
+#include <cstdint>
+
+#include <boost/beast/http/empty_body.hpp>
+#include <boost/beast/http/parser.hpp>
+#include <boost/beast/http/rfc7230.hpp>
+#include <boost/range/iterator_range_core.hpp>
 
 #include "broker/text/ascii_case.hpp"
-#include "broker/text/take_until.hpp"
 #include "storage/base/check.hpp"
 
 namespace naru::transport {
@@ -38,87 +41,50 @@ const RefusalRow& row_of(UpgradeVerdict verdict) {
 }
 
 using broker::lower_letter;
+namespace http = boost::beast::http;
+using http::field;
 
-bool same_word(BytesView a, BytesView b) {
-  return std::ranges::equal(a, b,
-                            [](char x, char y) { return lower_letter(x) == lower_letter(y); });
-}
-
-BytesView trimmed(BytesView text) {
-  const auto first = std::min(text.find_first_not_of(" \t"), text.size());
-  text.remove_prefix(first);
-  return text.substr(0, text.find_last_not_of(" \t") + 1);
-}
-
-BytesView take_until(BytesView& text, BytesView end) {
-  const BytesView taken = text.substr(0, text.find(end));
-  text.remove_prefix(std::min(taken.size() + end.size(), text.size()));
-  return taken;
-}
-
-// Whether one of the words between commas is this one.
-bool lists(BytesView words, BytesView word) {
-  while (!words.empty()) {
-    if (same_word(trimmed(take_until(words, ",")), word)) return true;
+// A list may be spread over several lines.
+bool lists(const http::fields& headers, field name, BytesView word) {
+  for (const auto& line : boost::make_iterator_range(headers.equal_range(name))) {
+    // Alone, token_list would find "mqtt" in "mqtt/5".
+    const bool is_list = http::validate_list(http::opt_token_list{line.value()});
+    if (is_list && http::token_list{line.value()}.exists(word)) return true;
   }
   return false;
 }
 
-// The headers that count; a list may be spread over several lines, the others stand once.
-struct Headers {
-  Bytes upgrade, connection, protocols, forwarded_for;
-  std::optional<BytesView> host, version, key, origin;
-};
-
-bool set_once(std::optional<BytesView>& header, BytesView value) {
-  if (header) return false;
-  header = value;
-  return true;
+// Beast accepts HTTP/1.0, folded lines, and a repetition of these headers.
+bool is_strict(BytesView head, const http::request_header<>& request) {
+  constexpr field single[] = {field::host, field::origin, field::sec_websocket_key,
+                              field::sec_websocket_version};
+  return request.version() == 11 && !head.contains("\r\n ") && !head.contains("\r\n\t") &&
+         std::ranges::all_of(single, [&](field name) { return request.count(name) <= 1; });
 }
 
-bool take_header(BytesView line, Headers& headers) {
-  const auto colon = line.find(':');
-  if (colon == BytesView::npos || colon == 0) return false;
-  const BytesView name = line.substr(0, colon);
-  if (name.find_first_of(" \t") != BytesView::npos) return false;
-  const BytesView value = trimmed(line.substr(colon + 1));
-  const auto is = [name](BytesView wanted) { return same_word(name, wanted); };
-  if (is("Host")) return set_once(headers.host, value);
-  if (is("Sec-WebSocket-Version")) return set_once(headers.version, value);
-  if (is("Sec-WebSocket-Key")) return set_once(headers.key, value);
-  if (is("Origin")) return set_once(headers.origin, value);
-  Bytes* const list = is("Upgrade")                  ? &headers.upgrade
-                      : is("Connection")             ? &headers.connection
-                      : is("Sec-WebSocket-Protocol") ? &headers.protocols
-                      : is("X-Forwarded-For")        ? &headers.forwarded_for
-                                                     : nullptr;
-  if (list != nullptr) list->append(value).append(",");
-  return true;
-}
-
-// base64 of 16 bytes.
+// base64 of 16 bytes. decode_base64() would also reject stray bits in the last character.
 bool is_key(BytesView key) {
   return key.size() == 24 && key.ends_with("==") &&
-         std::all_of(key.begin(), key.end() - 2, [](char c) {
-           return (lower_letter(c) >= 'a' && lower_letter(c) <= 'z') || (c >= '0' && c <= '9') ||
-                  c == '+' || c == '/';
-         });
+         broker::is_alphanumeric_or(key.substr(0, 22), "+/");
 }
 
-UpgradeVerdict judge(const Headers& headers, const std::vector<Bytes>& origins,
+UpgradeVerdict judge(const http::fields& headers, const std::vector<Bytes>& origins,
                      UpgradeRequest& out) {
-  if (!lists(headers.upgrade, "websocket") || !lists(headers.connection, "upgrade") ||
-      headers.version != "13") {
+  if (!lists(headers, field::upgrade, "websocket") ||
+      !lists(headers, field::connection, "upgrade") ||
+      headers[field::sec_websocket_version] != "13") {
     return no_upgrade;
   }
-  if (!headers.host || !headers.key || !is_key(*headers.key)) return malformed;
+  const BytesView key = headers[field::sec_websocket_key], origin = headers[field::origin];
+  if (headers.count(field::host) == 0 || !is_key(key)) return malformed;
   const bool may_ask =
-      headers.origin && std::ranges::find(origins, *headers.origin) != origins.end();
+      headers.count(field::origin) != 0 && std::ranges::find(origins, origin) != origins.end();
   if (!origins.empty() && !may_ask) return wrong_origin;
-  const auto* const chosen = std::ranges::find_if(
-      subprotocols, [&](BytesView each) { return lists(headers.protocols, each); });
+  const auto* const chosen = std::ranges::find_if(subprotocols, [&](BytesView each) {
+    return lists(headers, field::sec_websocket_protocol, each);
+  });
   if (chosen == std::end(subprotocols)) return wrong_protocol;
-  out.key = *headers.key;
+  out.key = key;
   out.subprotocol = *chosen;
   return accepted;
 }
@@ -140,19 +106,21 @@ UpgradeVerdict decode_upgrade(BytesView bytes, const std::vector<Bytes>& origins
     return std::ranges::all_of(method, is_letter) ? incomplete : malformed;
   }
   out.size = end + end_of_head.size();
-  BytesView head = bytes.substr(0, end);
-  BytesView request = take_until(head, "\r\n");
-  const BytesView method = take_until(request, " ");
-  const BytesView path = take_until(request, " ");
-  if (!request.starts_with("HTTP/1.1") || request.size() != 8 || path.empty()) return malformed;
-  if (method != "GET") return wrong_method;
-  Headers headers;
-  while (!head.empty()) {
-    if (!take_header(take_until(head, "\r\n"), headers)) return malformed;
+  const BytesView head = bytes.substr(0, out.size);
+  http::request_parser<http::empty_body> parser;
+  parser.header_limit(upgrade_bytes_max);
+  parser.body_limit(UINT64_MAX);  // A body is never read.
+  boost::system::error_code error;
+  parser.put(boost::asio::buffer(head.data(), head.size()), error);
+  const http::request_header<>& request = parser.get();
+  if (error || !is_strict(head, request)) return malformed;
+  if (request.method() != http::verb::get) return wrong_method;
+  if (request.count(field::upgrade) == 0) out.plain_get = BytesView{request.target()};
+  out.forwarded_for.clear();
+  for (const auto& line : boost::make_iterator_range(request.equal_range("X-Forwarded-For"))) {
+    out.forwarded_for.append(BytesView{line.value()}).append(",");
   }
-  if (headers.upgrade.empty()) out.plain_get = path;
-  out.forwarded_for = std::move(headers.forwarded_for);
-  return judge(headers, origins, out);
+  return judge(request, origins, out);
 }
 
 Bytes upgrade_reply(BytesView accept, BytesView subprotocol) {

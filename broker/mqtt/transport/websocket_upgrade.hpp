@@ -20,9 +20,9 @@ inline constexpr std::size_t upgrade_bytes_max = 64 * std::size_t{1024};
 
 struct UpgradeRequest {
   std::size_t size = 0;   // Of the whole request; WebSocket frames follow it.
-  BytesView key;          // For Sec-WebSocket-Accept. Points into the request.
+  Bytes key;              // For Sec-WebSocket-Accept.
   BytesView subprotocol;  // The one we choose, mqtt or mqttv3.1.
-  BytesView plain_get{};  // With no_upgrade: the target, if there is no Upgrade header at all.
+  Bytes plain_get{};      // With no_upgrade: the target, if there is no Upgrade header at all.
   Bytes forwarded_for{};  // The values of all X-Forwarded-For lines, joined by commas.
 };
 
