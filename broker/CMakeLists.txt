@@ -1,6 +1,19 @@
 # One library for each folder, lowest first. tools/libraries.cmake explains the arguments.
 
-naru_library(text USES OpenSSL::Crypto ${CCTZ_LIBRARY})
+# Boost 1.81 has the sources of Boost.URL among its headers. Later versions have only the library.
+if(Boost_VERSION_STRING VERSION_LESS 1.82)
+  file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/boost_url.cpp CONTENT "#include <boost/url/src.hpp>\n")
+  add_library(boost_url STATIC ${CMAKE_BINARY_DIR}/boost_url.cpp)
+  target_compile_options(boost_url PRIVATE -w)
+  optimize_less(boost_url)
+else()
+  set(Boost_USE_STATIC_LIBS ON)
+  find_package(Boost REQUIRED COMPONENTS url)
+  add_library(boost_url INTERFACE)
+  target_link_libraries(boost_url INTERFACE Boost::url)
+endif()
+
+naru_library(text USES boost_url OpenSSL::Crypto ${CCTZ_LIBRARY})
 naru_library(text/json USES nlohmann_json::nlohmann_json)
 
 naru_library(mqtt)
@@ -15,18 +28,6 @@ naru_library(rules USES nlohmann_json::nlohmann_json)
 naru_library(auth APART password_hash.cpp token_keys.cpp
              USES OpenSSL::Crypto nlohmann_json::nlohmann_json)
 
-# Boost 1.81 has the sources of Boost.URL among its headers. Later versions have only the library.
-if(Boost_VERSION_STRING VERSION_LESS 1.82)
-  file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/boost_url.cpp CONTENT "#include <boost/url/src.hpp>\n")
-  add_library(boost_url STATIC ${CMAKE_BINARY_DIR}/boost_url.cpp)
-  target_compile_options(boost_url PRIVATE -w)
-  optimize_less(boost_url)
-else()
-  set(Boost_USE_STATIC_LIBS ON)
-  find_package(Boost REQUIRED COMPONENTS url)
-  add_library(boost_url INTERFACE)
-  target_link_libraries(boost_url INTERFACE Boost::url)
-endif()
 naru_library(net/tls USES OpenSSL::SSL)
 naru_library(net/socket PCH asio APART https_publisher.cpp USES OpenSSL::SSL cluster_net)
 naru_library(net/http COLD PCH asio APART target.cpp USES boost_url cluster_net OpenSSL::SSL)

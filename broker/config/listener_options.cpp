@@ -8,6 +8,7 @@
 #include "broker/mqtt/topics.hpp"
 #include "broker/mqtt/transport/trusted_proxies.hpp"
 #include "broker/text/parse_number.hpp"
+#include "broker/text/url_text.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
@@ -239,16 +240,6 @@ std::optional<std::uint8_t> refused_versions(std::string_view accepted) {
   }
   if (refused == all || accepted.find_first_not_of("345, \t") != accepted.npos) return std::nullopt;
   return static_cast<std::uint8_t>(refused);
-}
-
-// Returns true if a browser can send exactly this as its Origin.
-static bool is_browser_origin(std::string_view text) {
-  const std::size_t mark = text.find("://");
-  if (mark == 0 || mark == text.npos || mark + 3 == text.size()) return false;
-  const std::string_view scheme = text.substr(0, mark), host = text.substr(mark + 3);
-  return scheme.find_first_not_of("abcdefghijklmnopqrstuvwxyz") == text.npos &&
-         host.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789.-_:[]") == text.npos &&
-         !host.ends_with(scheme == "https" ? ":443" : ":80");
 }
 
 std::string fault_of_listener_text(std::string_view key, std::string_view text) {

@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "broker/session/front/front.hpp"
+#include "broker/text/url_text.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -14,13 +15,6 @@ constexpr Millis key_set_timeout{5'000};
 // Any client can send a token with an unknown key, and must not flood the provider through us.
 constexpr Millis urgent_interval{10'000};
 constexpr Millis discovery_interval{3'600'000};
-
-// A URL can carry a password or a key.
-std::string without_secrets(std::string url) {
-  url = url.substr(0, url.find('?'));
-  const std::size_t host = url.find("://") + 3, at = url.rfind('@', url.find('/', host));
-  return at == std::string::npos ? url : url.erase(host, at + 1 - host);
-}
 
 Result<BytesView> body_of(const HttpAnswer& response) {
   if (response.status == 0) return Error{Errc::io, response.fault};
@@ -88,12 +82,12 @@ bool KeySetFetcher::use_key_set(const std::string& url, const HttpAnswer& respon
   Result<TokenKeys> keys = body ? TokenKeys::parse_key_set(*body) : body.error();
   if (!keys) {
     log(Severity::warning, "jwks_not_fetched",
-        {{"url", without_secrets(url)}, {"reason", keys.error().text}});
+        {{"url", url_without_secrets(url)}, {"reason", keys.error().text}});
     return false;
   }
   if (keys->size() == 0) {
     log(Severity::warning, "jwks_empty",
-        {{"url", without_secrets(url)}, {"reason", "it has no key for RS256, PS256 or ES256"}});
+        {{"url", url_without_secrets(url)}, {"reason", "it has no key for RS256, PS256 or ES256"}});
   }
   if (gate_.use_key_set(url, std::move(*keys))) {
     post_to_all(shards_, [](ShardCore& core) { core.front().reload(); });
