@@ -1,11 +1,14 @@
 #include "broker/mqtt/bridge_path.hpp"
 
+#include <iterator>
+
+#include <boost/algorithm/hex.hpp>
+
 namespace naru::mqtt {
 
 Bytes node_text(std::uint64_t node) {
-  static constexpr BytesView digits = "0123456789abcdef";
   Bytes text;
-  for (int shift = 60; shift >= 0; shift -= 4) text.push_back(digits[node >> shift & 15]);
+  boost::algorithm::hex_lower(&node, &node + 1, std::back_inserter(text));
   return text;
 }
 

@@ -6,34 +6,18 @@
 #include <cstdint>
 #include <cstring>
 
+#include <boost/locale/utf.hpp>
+
 #include "storage/base/bytes.hpp"
 
 namespace naru::broker {
 
-// Moves behind one character of two to four bytes; nullptr if it is not well-formed. The second
-// byte's range is what excludes overlong forms, surrogates and numbers beyond U+10FFFF.
+// Moves behind one character of two to four bytes. Returns nullptr if it is not well-formed, which
+// includes overlong forms, surrogates and numbers beyond U+10FFFF.
 inline const char* skip_multibyte(const char* at, const char* end) {
-  const auto byte_at = [](const char* place) { return static_cast<std::uint8_t>(*place); };
-  const std::uint8_t lead = byte_at(at);
-  std::uint8_t low = 0x80, high = 0xbf;
-  std::ptrdiff_t size = 0;
-  if (lead >= 0xc2 && lead <= 0xdf) {
-    size = 2;
-  } else if (lead >= 0xe0 && lead <= 0xef) {
-    size = 3;
-    if (lead == 0xe0) low = 0xa0;
-    if (lead == 0xed) high = 0x9f;
-  } else if (lead >= 0xf0 && lead <= 0xf4) {
-    size = 4;
-    if (lead == 0xf0) low = 0x90;
-    if (lead == 0xf4) high = 0x8f;
-  }
-  if (size == 0 || end - at < size) return nullptr;
-  if (byte_at(at + 1) < low || byte_at(at + 1) > high) return nullptr;
-  for (std::ptrdiff_t i = 2; i < size; ++i) {
-    if ((byte_at(at + i) & 0xc0) != 0x80) return nullptr;
-  }
-  return at + size;
+  namespace utf = boost::locale::utf;
+  const utf::code_point code = utf::utf_traits<char>::decode(at, end);
+  return code == utf::illegal || code == utf::incomplete ? nullptr : at;
 }
 
 // Unlike an MQTT string, the text can have any length and can contain U+0000.

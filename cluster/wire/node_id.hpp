@@ -45,16 +45,10 @@ using NodeId = Uuid<struct NodeTag>;
 using ClusterId = Uuid<struct ClusterTag>;
 
 // 8-4-4-4-12 hexadecimal digits.
+std::string uuid_text(const std::array<std::uint8_t, 16>& bytes);
 template <class Tag>
 std::string to_text(const Uuid<Tag>& id) {
-  constexpr char digits[] = "0123456789abcdef";
-  std::string text;
-  for (std::size_t i = 0; i < id.size; ++i) {
-    if (i == 4 || i == 6 || i == 8 || i == 10) text += '-';
-    text += digits[id.bytes[i] >> 4];
-    text += digits[id.bytes[i] & 15];
-  }
-  return text;
+  return uuid_text(id.bytes);
 }
 
 template <class Tag>

@@ -9,12 +9,14 @@
 #include <atomic>
 #include <cstdio>
 #include <cstdlib>
+#include <iterator>
 #include <memory>
 #include <mutex>
 
 #include <spdlog/logger.h>
 #include <spdlog/sinks/basic_file_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
+#include <boost/algorithm/hex.hpp>
 
 #include "storage/base/control_characters.hpp"
 #include "storage/base/limits.hpp"
@@ -106,14 +108,10 @@ void write(const Logger& logger, const SeverityRow& row, std::string_view prefix
 bool is_plain(char c) { return c > ' ' && c < 127 && c != '"' && c != '=' && c != '\\'; }
 
 void append_escaped(std::string& line, std::string_view text) {
-  constexpr char digits[] = "0123456789abcdef";
   while (!text.empty()) {
     const std::size_t hidden = control_character_size(text);
     for (const char c : text.substr(0, hidden)) {
-      const auto byte = static_cast<unsigned char>(c);
-      line.append("\\x");
-      line.push_back(digits[byte >> 4]);
-      line.push_back(digits[byte & 0xf]);
+      boost::algorithm::hex_lower(&c, &c + 1, std::back_inserter(line.append("\\x")));
     }
     if (hidden == 0) {
       if (text[0] == '"' || text[0] == '\\') line.push_back('\\');

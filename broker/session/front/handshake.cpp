@@ -1,7 +1,10 @@
 #include "broker/session/front/handshake.hpp"
 
 #include <algorithm>
+#include <array>
 #include <utility>
+
+#include <boost/algorithm/hex.hpp>
 
 #include "broker/mqtt/bridge_path.hpp"
 #include "broker/mqtt/https_client_id.hpp"
@@ -40,12 +43,13 @@ std::uint16_t shard_of_client(const ShardSettings& settings, BytesView client_id
 
 // Returns a random id in a lane of this shard, so that the connection need not be handed over.
 Bytes new_client_id(const ShardSettings& settings, BytesView prefix, Rng& rng) {
-  constexpr std::string_view digits = "0123456789abcdef";
   while (true) {
     Bytes id{prefix};
     for (int i = 0; i < 4; ++i) {
-      std::uint64_t number = rng.next();
-      for (int digit = 0; digit < 5; ++digit, number >>= 4) id.push_back(digits[number & 15]);
+      const std::uint64_t number = rng.next();
+      std::array<char, 16> digits{};
+      boost::algorithm::hex_lower(&number, &number + 1, digits.begin());
+      id.append(digits.rbegin(), digits.rbegin() + 5);
     }
     if (shard_of_client(settings, id) == settings.shard) return id;
   }

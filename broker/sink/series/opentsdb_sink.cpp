@@ -3,6 +3,9 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
+
+#include <boost/algorithm/hex.hpp>
 
 #include "broker/sink/record_json.hpp"
 #include "broker/sink/series/point_layout.hpp"
@@ -13,15 +16,13 @@ namespace {
 
 // OpenTSDB allows letters, digits and "-_./". Any other byte becomes '_' and two hex digits.
 void append_tsdb_name(Bytes& out, BytesView name) {
-  constexpr BytesView digits = "0123456789ABCDEF";
   for (const char c : name) {
     const bool is_allowed =
         (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '-' && c <= '9') || c == '_';
     if (is_allowed) {
       out.push_back(c);
     } else {
-      const auto byte = static_cast<unsigned char>(c);
-      out.append({'_', digits[byte >> 4], digits[byte & 15]});
+      boost::algorithm::hex(&c, &c + 1, std::back_inserter(out += '_'));
     }
   }
 }

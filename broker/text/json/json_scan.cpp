@@ -2,9 +2,14 @@
 
 #include <array>
 #include <charconv>
+#include <iterator>
 #include <utility>
 
+#include <boost/locale/utf.hpp>
+
+#include "broker/text/hex.hpp"
 #include "broker/text/json/json_members.hpp"
+#include "broker/text/utf8.hpp"
 #include "storage/base/check.hpp"
 
 namespace naru::broker {
@@ -34,20 +39,6 @@ int read_hex4(const char* at, const char* end) {
 
 constexpr bool is_high_surrogate(int code) { return code >= 0xd800 && code < 0xdc00; }
 constexpr bool is_low_surrogate(int code) { return code >= 0xdc00 && code < 0xe000; }
-
-// How long the UTF-8 sequence is that begins here with a byte above 0x7f; 0: it is none.
-std::ptrdiff_t sequence_size(const char* at, const char* end) {
-  const std::uint8_t first = byte_of(*at);
-  const std::ptrdiff_t size = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
-  if (first < 0xc2 || first > 0xf4 || end - at < size) return 0;
-  for (std::ptrdiff_t i = 1; i < size; ++i) {
-    if ((byte_of(at[i]) & 0xc0) != 0x80) return 0;
-  }
-  const std::uint8_t second = byte_of(at[1]);
-  const bool is_overlong = (first == 0xe0 && second < 0xa0) || (first == 0xf0 && second < 0x90);
-  const bool is_beyond = (first == 0xed && second > 0x9f) || (first == 0xf4 && second > 0x8f);
-  return is_overlong || is_beyond ? 0 : size;
-}
 
 class Scanner {
  public:
@@ -197,9 +188,9 @@ class Scanner {
         continue;
       }
       if (byte_of(*at_) < 0x80) return false;  // A control character.
-      const std::ptrdiff_t size = sequence_size(at_, end_);
-      if (size == 0) return false;
-      at_ += size;
+      const char* const next = skip_multibyte(at_, end_);
+      if (next == nullptr) return false;
+      at_ = next;
     }
   }
 
@@ -243,26 +234,6 @@ class Scanner {
   std::span<JsonSpan> found_;
   std::vector<JsonMember>* members_ = nullptr;
 };
-
-void append_utf8(Bytes& out, std::uint32_t code) {
-  const auto put = [&out](std::uint32_t byte) { out.push_back(static_cast<char>(byte)); };
-  const auto rest = [&](int shift) { put(0x80 | ((code >> shift) & 0x3f)); };
-  if (code < 0x80) {
-    put(code);
-  } else if (code < 0x800) {
-    put(0xc0 | code >> 6);
-    rest(0);
-  } else if (code < 0x10000) {
-    put(0xe0 | code >> 12);
-    rest(6);
-    rest(0);
-  } else {
-    put(0xf0 | code >> 18);
-    rest(12);
-    rest(6);
-    rest(0);
-  }
-}
 
 // Behind the value that begins here. It was scanned, so it ends.
 const char* behind(const char* at) {
@@ -342,7 +313,7 @@ BytesView said(const JsonSpan& text, Bytes& scratch) {
         code = 0x10000 + ((code - 0xd800) << 10) + (low - 0xdc00);
         at += 6;
       }
-      append_utf8(scratch, code);
+      boost::locale::utf::utf_traits<char>::encode(code, std::back_inserter(scratch));
     } else {
       const std::size_t letter = letters.find(*at);
       scratch.push_back(letter == BytesView::npos ? *at : meant[letter]);
@@ -352,16 +323,13 @@ BytesView said(const JsonSpan& text, Bytes& scratch) {
 }
 
 void append_json_text(Bytes& out, BytesView text) {
-  constexpr BytesView digits = "0123456789abcdef";
   out.push_back('"');
   for (const char c : text) {
     if (c == '"' || c == '\\') out.push_back('\\');
     if (byte_of(c) >= 0x20) {
       out.push_back(c);
     } else {
-      out += "\\u00";
-      out.push_back(digits[byte_of(c) >> 4]);
-      out.push_back(digits[byte_of(c) & 15]);
+      out.append("\\u00").append(encode_hex({&c, 1}));
     }
   }
   out.push_back('"');

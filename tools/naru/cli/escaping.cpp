@@ -1,35 +1,24 @@
 #include "tools/naru/cli/escaping.hpp"
 
 #include <algorithm>
+#include <cstdint>
+#include <iterator>
 
+#include <boost/algorithm/hex.hpp>
+#include <boost/locale/utf.hpp>
+
+#include "broker/text/hex.hpp"
 #include "broker/text/utf8.hpp"
 #include "storage/base/control_characters.hpp"
 
 namespace naru::tools {
 namespace {
 
-void append_hex(std::string& out, unsigned value, unsigned digits) {
-  constexpr std::string_view hex = "0123456789abcdef";
-  while (digits-- > 0) out += hex[(value >> (4 * digits)) & 15U];
-}
-
 // Returns the size of the first character, or 0 if the text does not start with valid UTF-8.
 std::size_t character_size(std::string_view text) {
   if (static_cast<unsigned char>(text.front()) < 0x80) return 1;
-  for (std::size_t size = 2; size <= std::min<std::size_t>(4, text.size()); ++size) {
-    if (broker::is_utf8(text.substr(0, size))) return size;
-  }
-  return 0;
-}
-
-// REQUIRES: one character of UTF-8, of at most three bytes.
-unsigned code_point(std::string_view character) {
-  unsigned code = static_cast<unsigned char>(character.front());
-  if (character.size() > 1) code &= 0x1fU;
-  for (const char c : character.substr(1)) {
-    code = (code << 6) | (static_cast<unsigned char>(c) & 0x3fU);
-  }
-  return code;
+  const char* const end = broker::skip_multibyte(text.begin(), text.end());
+  return end == nullptr ? 0 : static_cast<std::size_t>(end - text.begin());
 }
 
 std::string escape_controls(std::string_view text, bool keeps_layout) {
@@ -44,7 +33,7 @@ std::string escape_controls(std::string_view text, bool keeps_layout) {
     } else if (is_layout || (size != 0 && control_character_size(character) == 0)) {
       out += character;
     } else {
-      for (const char c : character) append_hex(out += "\\x", static_cast<unsigned char>(c), 2);
+      for (const char c : character) out.append("\\x").append(broker::encode_hex({&c, 1}));
     }
   }
   return out;
@@ -64,7 +53,10 @@ std::string printable_json(std::string_view json) {
     if (size == 0) {
       out += json.front();
     } else {
-      append_hex(out += "\\u", code_point(json.substr(0, size)), 4);
+      const char* at = json.data();  // No control character is above U+FFFF.
+      const auto code =
+          static_cast<std::uint16_t>(boost::locale::utf::utf_traits<char>::decode_valid(at));
+      boost::algorithm::hex_lower(&code, &code + 1, std::back_inserter(out += "\\u"));
     }
     json.remove_prefix(std::max<std::size_t>(size, 1));
   }
