@@ -66,11 +66,13 @@ Result<Bytes> decode_saved_text(BytesView saved) {
   if (saved.starts_with("\xff\xfe\0\0"sv) || saved.starts_with("\0\0\xfe\xff"sv)) {
     return Error{Errc::invalid, "the file is UTF-32; save it as UTF-8"};
   }
-  const bool is_unmarked = saved.size() >= 2 && (saved[0] == '\0') != (saved[1] == '\0');
-  const bool is_big_endian = saved.starts_with("\xfe\xff") || (is_unmarked && saved[0] == '\0');
-  if (!is_big_endian && !is_unmarked && !saved.starts_with("\xff\xfe")) {
-    return with_plain_lines(saved);
+  if (saved.size() >= 2 && (saved[0] == '\0') != (saved[1] == '\0')) {
+    return Error{
+        Errc::invalid,
+        "the file has a zero byte, like UTF-16 without a byte order mark; save it as UTF-8"};
   }
+  const bool is_big_endian = saved.starts_with("\xfe\xff");
+  if (!is_big_endian && !saved.starts_with("\xff\xfe")) return with_plain_lines(saved);
   const std::optional<Bytes> text = from_utf16(saved, is_big_endian);
   if (!text) return Error{Errc::invalid, "the file is damaged UTF-16; save it as UTF-8"};
   return with_plain_lines(*text);

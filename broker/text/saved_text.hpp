@@ -10,8 +10,8 @@
 
 namespace naru::broker {
 
-// Returns the text with LF line endings and without byte order marks. UTF-16, with or without a
-// mark, becomes UTF-8; other bytes pass unchanged. Fails for UTF-32 and for damaged UTF-16.
+// Returns the text with LF line endings and without byte order marks. UTF-16 with a mark becomes
+// UTF-8; other bytes pass unchanged. Fails for UTF-32, and for UTF-16 that is damaged or unmarked.
 Result<Bytes> decode_saved_text(BytesView saved);
 
 // Returns the text in lower case, in any script. Invalid UTF-8 is returned unchanged.

@@ -40,7 +40,8 @@ Bytes as_utf16(std::u16string_view text, bool is_big_endian) {
 TEST_CASE("Saved text becomes UTF-8 with LF line endings", "[text]") {
   const bool is_big_endian = GENERATE(false, true);
   CHECK(*decode_saved_text(as_utf16(u"\ufeff차 🚗\r\nb", is_big_endian)) == "차 🚗\nb");
-  CHECK(*decode_saved_text(as_utf16(u"a\n", is_big_endian)) == "a\n");
+  CHECK_THAT(decode_saved_text(as_utf16(u"a\n", is_big_endian)).error().text,
+             Catch::EndsWith("without a byte order mark; save it as UTF-8"));
   CHECK(*decode_saved_text("\ufeffa\r\r\nb\r\rc\n\ufeffd\x1a") == "a\nb\n\nc\nd");
   CHECK(decode_saved_text("\xff\xfe\0\0"s).error().text.find("UTF-32") != Bytes::npos);
   CHECK(decode_saved_text("\xff\xfe\x3d\xd8").error().text.find("UTF-16") != Bytes::npos);

@@ -11,7 +11,7 @@ from raw_mqtt import V5
 FORMS = {
     "bom": lambda text: b"\xef\xbb\xbf" + text.replace("\n", "\r\n").encode(),
     "utf16": lambda text: text.replace("\n", "\r\n").encode("utf-16"),
-    "utf16be": lambda text: text.encode("utf-16-be"),
+    "utf16be": lambda text: b"\xfe\xff" + text.encode("utf-16-be"),
     "cr-and-tabs": lambda text: text.replace("\n", "\r").replace(" ", "\t").encode(),
 }
 
@@ -37,6 +37,13 @@ def test_passwd_changes_a_file_in_any_form(tmp_path, form):
     path.write_bytes(FORMS[form](f"anna:{SECRET}\nbob:{SECRET}\nanna:{SECRET}\n"))
     assert run(tmp_path, naru_binary(), "passwd", "-D", "passwords", "anna").returncode == 0
     assert path.read_text() == f"bob:{SECRET}\n"
+
+
+@pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be"])
+def test_utf16_without_a_mark_is_refused_with_the_remedy(tmp_path, encoding):
+    (tmp_path / "a.conf").write_text("allow_anonymous true\n", encoding=encoding)
+    checked = run(tmp_path, narud_binary(), "--check", "-c", "a.conf")
+    assert checked.returncode != 0 and "save it as UTF-8" in checked.stderr
 
 
 def test_a_bad_password_line_is_named_at_a_check_a_start_and_a_reload(start_broker, tmp_path):
