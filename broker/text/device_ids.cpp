@@ -8,7 +8,6 @@
 
 #include "broker/text/csv_table.hpp"
 #include "broker/text/saved_text.hpp"
-#include "broker/text/take_until.hpp"
 
 namespace naru::broker {
 namespace {
@@ -17,7 +16,6 @@ namespace {
 constexpr auto id_column_names =
     std::to_array<BytesView>({"clientid", "deviceid", "thingname", "device", "devices", "deviceno",
                               "deveui", "vehicleid", "id"});
-constexpr std::size_t title_rows_max = 16;
 constexpr std::ptrdiff_t sheet_lines_max = 200'000, sheet_cells_max = 1'000'000;
 
 struct ListRow {
@@ -25,8 +23,9 @@ struct ListRow {
   CsvRecord cells;  // Up to the last that is not empty.
 };
 
-struct IdColumn {
-  std::size_t first_row = 0, column = 0;
+struct IdList {
+  std::vector<ListRow> rows;             // Without titles and empty rows.
+  std::optional<std::size_t> id_column;  // Set if the first row is a header.
 };
 
 Error list_error(const ListRow& row, BytesView fault) {
@@ -38,55 +37,23 @@ std::size_t filled_cells(const ListRow& row) {
   return row.cells.size() - static_cast<std::size_t>(std::ranges::count(row.cells, Bytes{}));
 }
 
-// find_csv_layout() needs two columns to see a separator, and otherwise chooses the comma.
-char list_separator(BytesView text) {
-  const char found = find_csv_layout(text).separator;
-  if (text.find(found) != BytesView::npos) return found;
-  return text.find(';') != BytesView::npos ? ';' : found;
-}
-
-Result<std::vector<ListRow>> read_list_rows(BytesView text) {
-  const char separator = list_separator(text);
-  ListRow row{1, {}};
-  if (text.starts_with("sep=")) {
-    take_until(text, '\n');
-    ++row.line;
-  }
-  std::vector<ListRow> rows;
+Result<IdList> read_id_list(BytesView text) {
+  const CsvLayout layout = find_csv_layout(text, id_column_names);
+  const auto lines_in = [](BytesView part) {
+    return static_cast<std::size_t>(std::ranges::count(part, '\n'));
+  };
+  ListRow row{1 + lines_in(text.substr(0, layout.header_offset)), {}};
+  text.remove_prefix(layout.header_offset);
+  IdList list{{}, layout.wanted_column};
   while (!text.empty()) {
     const BytesView from = text;
-    if (!take_csv_record(text, separator, row.cells))
+    if (!take_csv_record(text, layout.separator, row.cells))
       return list_error(row, "has a misplaced quote");
     row.cells.resize(used_width(row.cells));
-    if (!row.cells.empty()) rows.push_back(row);
-    row.line += static_cast<std::size_t>(
-        std::ranges::count(from.substr(0, from.size() - text.size()), '\n'));
+    if (!row.cells.empty()) list.rows.push_back(row);
+    row.line += lines_in(from.substr(0, from.size() - text.size()));
   }
-  return rows;
-}
-
-std::optional<std::size_t> id_column_in(const CsvRecord& header) {
-  CsvRecord names;
-  for (const Bytes& cell : header) {
-    names.push_back(fold_case(cell));
-    std::erase_if(names.back(), [](char c) { return c == ' ' || c == '_' || c == '-'; });
-  }
-  for (const BytesView wanted : id_column_names) {
-    const auto found = std::ranges::find(names, wanted);
-    if (found != names.end()) return static_cast<std::size_t>(found - names.begin());
-  }
-  return std::nullopt;
-}
-
-// Rows above the header are titles. An empty row or a wider header must show that they are no ids.
-std::optional<IdColumn> find_id_column(std::span<const ListRow> rows) {
-  for (std::size_t i = 0; i < std::min(rows.size(), title_rows_max); ++i) {
-    const bool can_be_header = i == 0 || rows[i].line > rows[i - 1].line + 1 ||
-                               filled_cells(rows[i]) > filled_cells(rows[0]);
-    if (!can_be_header) continue;
-    if (const auto column = id_column_in(rows[i].cells)) return IdColumn{i + 1, *column};
-  }
-  return std::nullopt;
+  return list;
 }
 
 // Runs before the text is split, because an empty cell takes 32 times its size in memory.
@@ -124,7 +91,7 @@ Result<DeviceSheet> read_sheet(const ListRow& header, std::size_t id_column,
       return list_error(row, "has no device id");
     const Bytes& device = row.cells[id_column];
     if (is_label_of_totals(device)) return list_error(row, "is a row of totals; remove it");
-    if (id_column_in({device}))
+    if (find_named_column({device}, id_column_names))
       return list_error(row, "is a second header; remove the lines above it, or split the file");
     CsvRecord cells;
     for (std::size_t i = 0; i < row.cells.size(); ++i) {
@@ -143,20 +110,20 @@ Result<DeviceSheet> read_sheet(const ListRow& header, std::size_t id_column,
 Result<std::vector<Bytes>> parse_device_ids(BytesView saved) {
   const auto text = decode_csv_text(saved);
   if (!text) return text.error();
-  const auto rows = read_list_rows(*text);
-  if (!rows) return rows.error();
-  const std::optional<IdColumn> header = find_id_column(*rows);
+  const auto list = read_id_list(*text);
+  if (!list) return list.error();
+  const auto& [rows, id_column] = *list;
   std::vector<Bytes> ids;
-  for (const ListRow& row : std::span{*rows}.subspan(header ? header->first_row : 0)) {
-    if (!header && filled_cells(row) > 1) {
+  for (const ListRow& row : std::span{rows}.subspan(id_column ? 1 : 0)) {
+    if (!id_column && filled_cells(row) > 1) {
       return list_error(row,
-                        "has several columns; give the column of the ids the header 'device', or "
-                        "put an id with a separator in double quotes");
+                        "has several columns; give the column of the ids the header 'device' and "
+                        "remove any title, or put an id with a separator in double quotes");
     }
-    if (header && row.cells.size() > (*rows)[header->first_row - 1].cells.size()) {
+    if (id_column && row.cells.size() > rows[0].cells.size()) {
       return list_error(row, "has more columns than the header");
     }
-    const std::size_t column = header ? header->column : row.cells.size() - 1;
+    const std::size_t column = id_column.value_or(row.cells.size() - 1);
     if (column >= row.cells.size() || row.cells[column].empty())
       return list_error(row, "has no device id");
     ids.push_back(row.cells[column]);
@@ -168,18 +135,15 @@ Result<DeviceSheet> parse_device_sheet(BytesView saved) {
   const auto text = decode_csv_text(saved);
   if (!text) return text.error();
   if (const auto checked = check_sheet_size(*text); !checked) return checked.error();
-  const auto read = read_list_rows(*text);
-  if (!read) return read.error();
-  const std::span<const ListRow> rows{*read};
+  const auto list = read_id_list(*text);
+  if (!list) return list.error();
+  const auto& [rows, id_column] = *list;
   if (rows.empty()) return Error{Errc::invalid, "it is empty; it needs a header and rows"};
-  for (std::size_t i = 0; i < std::min(rows.size(), title_rows_max); ++i) {
-    const auto column = id_column_in(rows[i].cells);
-    if (column && filled_cells(rows[i]) > 1)
-      return read_sheet(rows[i], *column, rows.subspan(i + 1));
-  }
+  if (id_column && filled_cells(rows[0]) > 1)
+    return read_sheet(rows[0], *id_column, std::span{rows}.subspan(1));
   return list_error(rows[0],
-                    "is not a valid header; name the column of the ids 'device', and add at least "
-                    "one other column");
+                    "is not a valid header; remove any title, name the column of the ids 'device', "
+                    "and add at least one other column");
 }
 
 }  // namespace naru::broker

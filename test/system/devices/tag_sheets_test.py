@@ -30,6 +30,14 @@ def test_cells_are_read_as_written(broker, import_file, content):
     assert broker.get("/v1/devices/007")["tags"] == {"home depot": "Köln", "firmware": "1.200"}
 
 
+@pytest.mark.parametrize("title", ["Devices, by city, week 9", "Devices,2"])
+def test_a_title_that_names_devices_is_not_the_header(broker, import_file, unique, title):
+    van, city = unique("van"), unique("city")
+    assert import_file(f"{title}\n\ncity,device\n{city},{van}\n").returncode == 0
+    assert broker.get(f"/v1/devices/{van}")["tags"] == {"city": city}
+    assert broker.get(f"/v1/devices?prefix={city}")["devices"] == []
+
+
 def test_an_empty_cell_removes_its_tag_and_other_tags_stay(broker, import_file):
     import_file("device,a,b,c\nm1,1,2,3\nm2,4,,\n")
     content = "device,a,b\nm1,,5\nm2,4,\nm3,6,\n"
@@ -53,6 +61,7 @@ BAD_FILES = {
     "1,000,000 cells": GOOD_ROWS + "," * 1_000_000,
     "8 MiB": GOOD_ROWS + " " * (8 << 20),
     "not a valid header": "bad0,north\nbad1,south\n",
+    "line 1 ('van', 'country') is not a valid header": "van,country\nx,ID\ny,bad0\n",
     "without a header": "device,,depot\nbad0,x,north\n",
     "given twice": "device,depot,Depot\nbad0,a,b\n",
     "no device follows": "device,depot\n",
