@@ -53,7 +53,7 @@ const std::vector<OptionRow<TripConfig>>& trip_options() {
     option<&TripConfig::begin>({.key = "begin", .help = "Condition on the device's state that begins a trip."}),
     option<&TripConfig::end>({.key = "end", .help = "Condition that ends the trip. Defaults to the negation of begin."}),
     option<&TripConfig::lasts>({.key = "for", .type = OptionType::duration, .default_text = "0", .max = alert_duration_ms_max, .help = "How long end must hold, so that a short stop does not end the trip."}),
-    option<&TripConfig::silent>({.key = "silent", .type = OptionType::duration, .max = alert_duration_ms_max, .help = "End a trip when the device has been silent or without a fix for this long, and at least for the time of for; 0 for never. Defaults to 15m if begin or end reads the speed. "}),
+    option<&TripConfig::silent>({.key = "silent", .type = OptionType::duration, .max = alert_duration_ms_max, .help = "End a trip when the device has been silent or without a fix for this long, and at least for the time of for; 0 for never. Defaults to 15m if begin or end reads the speed."}),
     option<&TripConfig::odometer>({.key = "odometer", .help = "Expression for the odometer in metres, such as mileage_km * 1000. If not set, the distance is measured between positions."}),
     option<&TripConfig::tags>({.key = "tags", .help = "Keys of the device's tags that each trip carries, separated by commas. A change of one of them ends the trip."}),
     option<&TripConfig::speed>({.key = "speed", .help = "Expression whose highest value is the trip's top_speed. Defaults to the field speed."}),

@@ -348,7 +348,8 @@ std::string reference_page() {
   page.text =
       "# Configuration\n\n"
       "Start the broker with `narud -c FILE`. The file uses mosquitto.conf syntax: one `key value` "
-      "per line, and `#` at the start of a line for a comment. It can be UTF-8 or UTF-16, with any "
+      "per line, and `#` at the start of a line for a comment. It can be UTF-8, or UTF-16 with a "
+      "byte order mark, with any "
       "line endings.\n\n"
       "`listener`, `stream`, `rule`, `alert`, `trip`, `zone`, `command_grant`, `mapping`, `sink`, "
       "`source`, `connection` and `cluster` each start a "

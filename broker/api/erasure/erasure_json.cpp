@@ -52,8 +52,8 @@ void add_unsearched_places(const storage::ErasureScope& scope, bool has_https_pu
     add("other_keys", "records that the device has sent under other keys need any_key");
   if (scope.any_key && has_https_publishes)
     add("other_keys",
-        "a publish over HTTPS names no device if an earlier release took it, or if its "
-        "certificate does not decide the client id");
+        "a publish over HTTPS may name no device, as when its certificate does not decide the "
+        "client id");
   add("topic_keys",
       "a rule without key stores a publish of the API under its topic; erase that topic as a "
       "device");

@@ -62,7 +62,7 @@ constexpr auto parameter_rows = std::to_array<ParameterSchema>({
   {"pattern", "str", "Only devices that match this pattern"},
   {"payload_bytes", "int", "Include payloads, cut to this length of at most 4,096"},
   {"payloads", "bool", "Include the payloads"},
-  {"points", "int", "Thin to this many points, from 2 to 10,000; by default 1,000, and 10,000 for GPX and CSV "},
+  {"points", "int", "Thin to this many points, from 2 to 10,000; by default 1,000, and 10,000 for GPX and CSV"},
   {"prefix", "str", "Only ids that begin with this"},
   {"rate", "int", "Disconnect at most this many clients a second, from 1 to 10,000"},
   {"reason", "str", "A text for an MQTT 5 client"},

@@ -44,7 +44,7 @@ void FormatKeeper::start(const Config& config, NodeStore& store, NodeCluster* cl
   if (facts_.version > config.max_format_version) {
     log(Severity::warning, "format_version_not_held",
         {{"version", unsigned{facts_.version}},
-         {"reason", "it is above max_format_version, because it is at least 5 and never falls"}});
+         {"reason", "it is above max_format_version; it is at least 5, and never falls"}});
   }
   if (facts_.version > stored && store.node.incarnation > 1) log_format_raised(facts_.version);
   store.node.raise_format(facts_.version);

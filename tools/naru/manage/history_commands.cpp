@@ -200,7 +200,7 @@ void add_history_commands(CLI::App& app, Invocation& invocation) {
   for (CLI::App* const command : {history, track}) {
     command->add_option("--points", options->points,
                         "Thin to this many points, from 2 to 10000 (default: 1000; for GPX and CSV "
-                        "10000 )");
+                        "10000)");
   }
   add({"events", "List a device's raised and cleared alerts", "devices events car1 --from -1d",
        with_options(print_device_events, options)});
