@@ -220,10 +220,10 @@ Value device_tag(Scope& scope, Arguments a) {
 // clang-format off
 constexpr FunctionRow rows[] = {
   {"received_at", "received_at()", "when the broker received the message, in Unix milliseconds", "",
-   [](Scope& s, Arguments) { return Value::of(static_cast<std::int64_t>(s.message.stamp.received_at)); }, {}, false, true},
+   [](Scope& s, Arguments) { return Value::of(static_cast<std::int64_t>(s.message.stamp.received_at)); }, false, true},
   {"property", "property(NAME)", "an MQTT 5 property: a user property, content_type, response_topic, correlation_data (in base64), payload_format_indicator (0 or 1), or message_expiry_interval (remaining seconds)", "t", property, false, true},
-  {"payload_base64", "payload_base64()", "the bytes of the payload in base64", "", encoded_payload<encode_base64>, {}, false, true},
-  {"payload_hex", "payload_hex()", "the bytes of the payload in hexadecimal", "", encoded_payload<encode_hex>, {}, false, true},
+  {"payload_base64", "payload_base64()", "the bytes of the payload in base64", "", encoded_payload<encode_base64>, false, true},
+  {"payload_hex", "payload_hex()", "the bytes of the payload in hexadecimal", "", encoded_payload<encode_hex>, false, true},
   {"lookup", "lookup(COLUMN)", "that column of the message's row in the rule's lookup table", "t", lookup},
   {"parse_time", "parse_time(TEXT)", "a date and time converted to Unix milliseconds; without a zone, in the rule's time_zone or UTC", "t", parse_time},
   {"iso_time", "iso_time(TIME[, ZONE])", "a Unix or ISO 8601 time as ISO 8601; ZONE is a name such as 'Asia/Seoul' or an offset such as '+09:00', and by default UTC", "a[t]", iso_time},

@@ -3,7 +3,7 @@
 // StreamDates bounds the time at which each record of one lane of a stream was appended. Retention
 // goes by it. The times are store times, so no setting of a clock expires a record.
 //
-// A leader stores a date before the first record that the last date does not cover.  Records from
+// A leader stores a date before the first record that the last date does not cover. Records from
 // below format 4 have no stored date, so each replica notes theirs in its memory.
 //
 // A value; no IO. A date covers a minute, or a 2,048th of the lane's age if that is longer.

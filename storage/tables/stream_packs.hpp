@@ -1,6 +1,6 @@
 // storage/tables/stream_packs.hpp
 //
-// A pack is one row that holds consecutive records of a lane's stream.  Each replica packs in its
+// A pack is one row that holds consecutive records of a lane's stream. Each replica packs in its
 // own way.
 //
 //   key     that of its last record, so a seek finds it and a trim erases only whole packs

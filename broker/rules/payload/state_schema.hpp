@@ -11,7 +11,7 @@
 
 namespace naru::broker {
 
-// Returns a schema that also writes null for each field whose old value a message invalidates.  The
+// Returns a schema that also writes null for each field whose old value a message invalidates. The
 // other members of a oneof are not among them. Returns null for null.
 std::shared_ptr<const ProtobufSchema> schema_for_state(
     const std::shared_ptr<const ProtobufSchema>& schema);

@@ -30,15 +30,10 @@ void request_instructions(LaneContext& context, const Session& session) {
     context.to_leader_of(lane, request_for_instructions(device));
 }
 
-// No hop says that a client is a bridge, but in MQTT 3.x only a bridge has No Local subscriptions.
 // The queue checks max_inflight_bytes itself, so that a reload applies to it at once.
-WindowLimits window_of(const ShardSettings& settings, const Presence& presence,
-                       const Session& session) {
+WindowLimits window_of(const ShardSettings& settings, const Presence& presence) {
   const bool is_v5 = storage::protocol_level(presence.protocol) == 5;
-  const bool is_bridge =
-      session.filters.size() != 0 && ((*session.filters.begin()).options & no_local) != 0;
-  WindowLimits window =
-      window_limits(settings, {presence.window, presence.keep_alive_s, is_v5, is_bridge});
+  WindowLimits window = window_limits(settings, {presence.window, presence.keep_alive_s, is_v5});
   if (!window.follows_acks) window.bytes = 0;
   return window;
 }
@@ -48,7 +43,7 @@ WindowLimits window_of(const ShardSettings& settings, const Presence& presence,
 void LaneClients::update_window(Session& session) {
   const Presence* const presence = find(session.client_id);
   if (presence != nullptr && presence->connection == session.connection)
-    session.queue.set_limits(window_of(context_.settings, *presence, session));
+    session.queue.set_limits(window_of(context_.settings, *presence));
 }
 
 void LaneClients::make_present(hop::Attach& attach, std::uint64_t epoch) {
@@ -291,7 +286,7 @@ void LaneClients::committed(LaneState& lane, const Bytes& client_id) {
       session.epoch = (*presence)->epoch;
       request_instructions(context_, session);
       context_.notify(&DeviceEvents::on_session_resumed, lane, session);
-      session.queue.attach(window_of(context_.settings, **presence, session));
+      session.queue.attach(window_of(context_.settings, **presence));
       parts_.groups.tell_all(lane, session);
       parts_.queues.touch(lane, session);
     }
