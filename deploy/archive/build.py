@@ -86,14 +86,17 @@ def bundle_libraries(runtime: Path, target: System, triplet: str) -> None:
     legacy = shutil.copy(find_library(target, triplet, "ossl-modules/legacy.so"),
                          runtime / "ossl-modules")
     libraries = runtime / "libraries"
-    libraries.mkdir()
+    if (gcc_runtime := runtime.with_name("gcc")).exists():  # See deploy/deb/gcc_runtime.cmake.
+        gcc_runtime.rename(libraries)
+    else:
+        libraries.mkdir()
 
     def needs_of(path: str | Path) -> list[str]:
         return re.findall(r"\(NEEDED\).*\[(.+)\]", run("readelf", "--dynamic", path))
 
     wanted = [*GLIBC_PARTS, *needs_of(legacy)]
-    for program in (runtime / "programs").iterdir():
-        wanted += needs_of(program)
+    for file in *(runtime / "programs").iterdir(), *libraries.iterdir():
+        wanted += needs_of(file)
     while wanted:
         if not (copy := libraries / wanted.pop()).exists():
             shutil.copyfile(find_library(target, triplet, copy.name), copy)

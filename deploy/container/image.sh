@@ -20,14 +20,20 @@ compile() {
   cmake --build --preset release --parallel "$jobs" --target narud naru
 }
 
+# find_package FILE: prints what dpkg knows of the file. Fails if no package has it.
+find_package() {
+  local file
+  file=$(realpath "$1")
+  dpkg-query -S "$file" 2> /dev/null || dpkg-query -S "${file#/usr}"
+}
+
 # record_packages ROOT FILE...: keeps the licenses, and the versions for vulnerability scanners.
 record_packages() {
   local root=$1 file package
   shift
   mkdir -p "$root/var/lib/dpkg/status.d"
   for file in "$@"; do
-    file=$(realpath "$file")
-    dpkg-query -S "$file" 2> /dev/null || dpkg-query -S "${file#/usr}"
+    find_package "$file"
   done | grep -v '^diversion' | cut -d : -f 1 | sort -u | while read -r package; do
     dpkg-query -s "$package" > "$root/var/lib/dpkg/status.d/$package"
     # Debian's slim images may lack the file.
@@ -36,9 +42,25 @@ record_packages() {
   done
 }
 
+is_foreign_gcc_runtime() {
+  [[ $1 == */libstdc++.so.6 || $1 == */libgcc_s.so.1 ]] && ! find_package "$1" &> /dev/null
+}
+
+# install_gcc_runtime ROOT LIBRARY: for a compiler that is not Debian's. The image has no
+# ld.so.cache, so the library goes where the loader looks by default.
+install_gcc_runtime() {
+  local root=$1 library=$2 version
+  version=$(readelf -p .comment "$library" | grep -oP 'GCC: \(.*\) \K[\d.]+' | sort -V | tail -n 1)
+  install -s "$library" "$root/usr/lib/"
+  install -D -m 644 {,"$root"}/usr/share/common-licenses/GPL-3
+  sed "s/@GCC_VERSION@/$version/" deploy/deb/gcc-runtime.copyright |
+    install -D -m 644 /dev/stdin "$root/usr/share/doc/naru/gcc-runtime.copyright"
+}
+
 # sh and timeout are for the Helm chart's start script and its hook before a stop.
 assemble() {
   local root=$1 bin=${2:-build/release/bin} helpers=(/usr/bin/dash /usr/bin/timeout) file libraries
+  local packaged=()
   umask 022
   mkdir -p "$root"/{etc/naru/conf.d,usr/bin,usr/lib,usr/lib64,run,var/lib,dev,proc,sys}
   for file in bin lib lib64; do ln -s "usr/$file" "$root/$file"; done
@@ -46,8 +68,15 @@ assemble() {
   ln -s dash "$root/usr/bin/sh"
   mapfile -t libraries < <(ldd "$bin/narud" "$bin/naru" "${helpers[@]}" |
     grep -oP '^\s.*?\K/\S+' | sort -u)
-  for file in "${libraries[@]}"; do install -D "$file" "$root$file"; done
-  record_packages "$root" "${helpers[@]}" "${libraries[@]}" /usr/share/zoneinfo/Etc/UTC
+  for file in "${libraries[@]}"; do
+    if is_foreign_gcc_runtime "$file"; then
+      install_gcc_runtime "$root" "$file"
+    else
+      install -D "$file" "$root$file"
+      packaged+=("$file")
+    fi
+  done
+  record_packages "$root" "${helpers[@]}" "${packaged[@]}" /usr/share/zoneinfo/Etc/UTC
   # For the time_zone of rules, which may be an old name.
   if [ ! -e /usr/share/zoneinfo/US/Pacific ]; then
     echo "image.sh: the old names of time zones are missing; install tzdata-legacy" >&2

@@ -44,6 +44,12 @@ def test_each_bundled_package_has_its_version_and_licence(unpacked):
             assert any((bundled / "common-licenses").glob(f"{name}*")), package
 
 
+def test_libstdcxx_has_the_licence_of_debian_or_of_its_own_compiler(unpacked):
+    docs = unpacked / "share/doc/naru"
+    (licence,) = [*docs.glob("bundled/libstdc++6.copyright"), *docs.glob("gcc-runtime.copyright")]
+    assert "GCC RUNTIME LIBRARY EXCEPTION" in licence.read_text()
+
+
 def test_the_archive_has_the_guide_as_a_site(unpacked):
     """test/system/guide_site tests the site itself."""
     site = unpacked / "share/doc/naru/site"

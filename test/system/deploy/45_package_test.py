@@ -36,6 +36,17 @@ def test_it_names_what_it_needs(package):
         assert needed in control["Depends"]
 
 
+def test_its_programs_load_only_its_own_libraries_and_those_of_debian(package, tmp_path):
+    """Without its cache, the loader does not find the libraries of another compiler."""
+    subprocess.run(["dpkg-deb", "-x", package, tmp_path], timeout=60, check=True)
+    for program in "bin/narud", "bin/naru", "lib/naru/naru-drill":
+        done = subprocess.run(["ld.so", "--inhibit-cache", "--list", tmp_path / "usr" / program],
+                              text=True, timeout=30, check=False, capture_output=True)
+        assert (done.returncode, done.stderr) == (0, ""), done
+    assert (tmp_path / "usr/lib/naru/gcc").exists() == (
+        tmp_path / "usr/share/doc/naru/gcc-runtime.copyright").exists()
+
+
 def test_its_changelog_has_the_version_on_top(package):
     version = fields(package)["Version"]
     said = subprocess.run(["dpkg-deb", "--fsys-tarfile", package], timeout=30, check=True,
