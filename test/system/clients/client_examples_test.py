@@ -183,7 +183,7 @@ def make_device(built, tmp_path, at_end):
     def make(kind, nodes, name=None, host="127.0.0.1"):
         name, link = name or kind, at_end(Balancer(nodes))
         words = {
-            "python": [sys.executable, built / "device.py"],
+            "python": ["/usr/bin/python3", built / "device.py"],  # As old as a Pi's.
             "c": [built / "device"],
             "javascript": ["node", built / "device.mjs"],
             "esp32": [built / "sketch"],

@@ -28,10 +28,10 @@ class Car:
         self.name, self.connects, self.received = f"car{number}", 0, set()
         self.is_persistent, self.is_subscribed = number % 3 != 0, False
         if number % 2 == 0:
-            self.paho = mqtt.Client(self.name, clean_session=not self.is_persistent)
+            self.paho = mqtt.Client(client_id=self.name, clean_session=not self.is_persistent)
             options = {}
         else:
-            self.paho = mqtt.Client(self.name, protocol=mqtt.MQTTv5)
+            self.paho = mqtt.Client(client_id=self.name, protocol=mqtt.MQTTv5)
             properties = Properties(PacketTypes.CONNECT)
             properties.SessionExpiryInterval = 600 if self.is_persistent else 0
             options = {"clean_start": not self.is_persistent, "properties": properties}

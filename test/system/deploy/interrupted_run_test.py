@@ -1,6 +1,7 @@
 """However a run of test/run.sh ends, its brokers end with it, and no other broker does."""
 
 import contextlib
+import ctypes
 import os
 import select
 import shutil
@@ -20,6 +21,14 @@ stage_system() {
   return 1
 }
 """
+# The numbers of two system calls. A Python that was built for old kernels has no function for them.
+PIDFD_SEND_SIGNAL, PIDFD_OPEN = 424, 434
+
+
+def system_call(*arguments):
+    result = ctypes.CDLL(None, use_errno=True).syscall(*map(ctypes.c_long, arguments))
+    assert result >= 0, os.strerror(ctypes.get_errno())
+    return result
 
 
 def has_ended(pidfd):
@@ -32,6 +41,8 @@ def run(tmp_path):
     shutil.copytree(ROOT / "test/runner", tmp_path / "test/runner")
     shutil.copy(ROOT / "test/run.sh", tmp_path / "test")
     (tmp_path / "deploy").symlink_to(ROOT / "deploy")
+    (tmp_path / "build").mkdir()
+    (tmp_path / "build/venv").symlink_to(ROOT / "build/venv")
     with (tmp_path / "test/runner/stages.sh").open("a") as stages:
         stages.write(STAGE)
     # A background job inherits an ignored SIGINT, which a shell could not trap.
@@ -43,11 +54,11 @@ def run(tmp_path):
         cleanup.callback((tmp_path / "fail").touch)
         for name in "pid", "ports":
             wait_until((tmp_path / name).exists, 60, f"the broker's {name}")
-        pidfd = os.pidfd_open(int((tmp_path / "pid").read_text()))
+        pidfd = system_call(PIDFD_OPEN, int((tmp_path / "pid").read_text()), 0)
         cleanup.callback(os.close, pidfd)
         yield script, pidfd
         if not has_ended(pidfd):
-            signal.pidfd_send_signal(pidfd, signal.SIGKILL)
+            system_call(PIDFD_SEND_SIGNAL, pidfd, signal.SIGKILL, 0, 0)
 
 
 @pytest.mark.parametrize("name", ["SIGINT", "SIGTERM", "SIGHUP"])
@@ -61,7 +72,7 @@ def test_an_interrupted_run_stops_its_brokers_before_it_exits(run, broker, name)
 
 def test_a_killed_run_stops_even_a_frozen_broker(run):
     script, pidfd = run
-    signal.pidfd_send_signal(pidfd, signal.SIGSTOP)
+    system_call(PIDFD_SEND_SIGNAL, pidfd, signal.SIGSTOP, 0, 0)
     os.killpg(script.pid, signal.SIGKILL)
     wait_until(lambda: has_ended(pidfd), 60, "the broker's end")
 

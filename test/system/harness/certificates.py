@@ -51,7 +51,8 @@ class Authority:
         self.config.write_text(AUTHORITY.format(directory=self.directory))
         openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
                 "-subj", f"/CN={name}", "-days", 30, "-keyout", self.directory / "ca.key",
-                "-out", self.crt)
+                "-out", self.crt,
+                "-addext", "keyUsage=keyCertSign,cRLSign")  # Python's default context requires it.
 
     def issue(self, name, common_name, organization=None, alternative=None, holds=None):
         """Returns the paths of certificate and key. organization: may go on with /OU=UNIT; holds:

@@ -154,7 +154,7 @@ class Car:
     def end_trip(self, reason):
         trip, self.trip = self.trip, None
         self.trips.append((trip["start"], trip["stop"] or trip["heard"], reason, trip["top"],
-                           sum(map(metres_on_earth, trip["way"], trip["way"][1:]))))
+                           sum(map(metres_on_earth, trip["way"], trip["way"][1:], strict=False))))
         self.was_cut = not trip["stop"]
 
     def wait(self, sample):
