@@ -210,9 +210,10 @@ class Connection:
 
     def _on_message(self, _client: Any, _user: Any, message: MQTTMessage) -> None:
         parent, _, command_id = message.topic.rpartition("/")
+        payload = bytes(message.payload)
         if message.qos != 1:
             if message.topic == self._firmware.response_topic:
-                self._firmware.take_response(message.payload)
+                self._firmware.take_response(payload)
             elif is_answer(message):
                 self._confirmer.answers.put(message)
             return
@@ -220,7 +221,7 @@ class Connection:
             self._client.acknowledge(message.mid)
             return
         confirm = functools.partial(self._confirmer.confirm, message, clock.uptime_ms())
-        handling = self._runner.submit(self._commands.handle, command_id, message.payload, confirm)
+        handling = self._runner.submit(self._commands.handle, command_id, payload, confirm)
         self._unacknowledged.append((message.mid, handling))
 
 
