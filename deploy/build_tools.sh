@@ -3,15 +3,17 @@
 # nothing if its list has not changed. Source it in the repository's root, and set PYTHON and the
 # directory LOGS.
 
-# install_python_packages REQUIREMENTS DIRECTORY [PIP OPTION...]
+# install_python_packages REQUIREMENTS DIRECTORY [PIP OPTION...]: a compiled package fits only one
+# version of Python, so another version installs them again.
 install_python_packages() {
-  local from=$1 to=$2
+  local from=$1 to=$2 wanted
   shift 2
-  cmp -s "$from" "$to/.of" && return 0
+  wanted=$("$PYTHON" --version && cat "$from") || return 1
+  [ "$(cat "$to/.of" 2> /dev/null)" != "$wanted" ] || return 0
   echo "installing: $from"
   rm -rf "$to" &&
     "$PYTHON" -m pip install --target "$to" --only-binary :all: "$@" -r "$from" \
-      > "$LOGS/pip.log" 2>&1 && cp "$from" "$to/.of"
+      > "$LOGS/pip.log" 2>&1 && echo "$wanted" > "$to/.of"
 }
 
 # install_node_packages SOURCE DIRECTORY: SOURCE has package.json and its lock file.
@@ -24,9 +26,10 @@ install_node_packages() {
     cp "$from/package-lock.json" "$to/node_modules/.package-lock.of"
 }
 
-# install_conda_packages DIRECTORY PACKAGE...: for programs that Debian does not have.
+# install_conda_packages DIRECTORY PACKAGE...: for programs that Debian does not have. One of them
+# is the Python of the tests, so the installer runs on Debian's.
 install_conda_packages() {
-  local to=$PWD/$1
+  local to=$PWD/$1 PYTHON=/usr/bin/python3
   shift
   [ "$(cat "$to/.of" 2> /dev/null)" != "$*" ] || return 0
   install_python_packages deploy/conda_requirements.txt build/rattler --no-deps || return 1

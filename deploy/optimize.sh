@@ -18,7 +18,8 @@ source deploy/build_jobs.sh
 # shellcheck source=deploy/packages.sh
 source deploy/packages.sh
 build=$root/build/optimized
-install_debian_packages deploy/packages.txt test/basic_packages.txt <(echo libmimalloc-dev)
+install_debian_packages <(echo libmimalloc-dev)
+test/run.sh --install  # The load uses the harness of the tests.
 
 build_with_profile() {
   cmake --preset release -B "$build" -Wno-dev -DNARU_PROFILE="$1"
@@ -31,7 +32,7 @@ cmake --build --preset release --parallel "$(build_jobs)" --target naru naru_fle
 
 build_with_profile generate narud
 find "$build" -name '*.gcda' -delete
-NARUD=$build/bin/narud NARU=$root/build/release/bin/naru test/bench/train.py
+NARUD=$build/bin/narud NARU=$root/build/release/bin/naru build/venv/bin/python3 test/bench/train.py
 if [ -z "$(find "$build" -name '*.gcda' -print -quit)" ]; then
   echo "optimize.sh: narud has written no profile" >&2
   exit 1

@@ -169,7 +169,9 @@ LONG=(
 GATE_SILENCE_LIMIT=2700
 LONG_SILENCE_LIMIT=14400
 
-PYTHON=/usr/bin/python3  # The interpreter that Debian's packages belong to.
+VENV=build/venv  # The Python of .python-version, and links to other tools that were too old.
+PYTHON=$VENV/bin/python3
+PATH=$PWD/$VENV/bin:$PATH
 LOGS=build/test-logs
 JOBS=$(nproc)
 SELF=$PWD/test/run.sh

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Check the title, tables, links and anchors of every Markdown file.
 
     tools/check_markdown.py [ROOT]

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What the store writes and occupies in its steady state, while retention deletes.
 
 The retention is so short that it deletes after the first periods. Prints a line for each period,

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The bytes that a report of 70 bytes costs on a bridge with TLS, with Naru and with mosquitto.
 
 Both directions count, with 52 bytes of IP and TCP headers for each segment.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """cluster.py [--small] [--only PART,PART] [--out FILE]: what a cluster costs and how fast it is.
 
 Prints a Markdown table, a line as soon as it is known. Real nodes on loopback; for false

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Counts what the main job costs on three replicated nodes, summed over the nodes.
 
 Counts do not drift with the speed of the machine as times do, but batches are fuller on a busy one.

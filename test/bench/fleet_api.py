@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """fleet_api.py [--small] [--only PART,PART]: the speed of the fleet's API and the cost of presence.
 
 Prints a Markdown table. The nodes run on loopback and share the machine's processors and disk with

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """history.py: the time to read one hour of a car's history from a short and a long stream.
 
 Four cars share one lane and report every two seconds, while libfaketime moves the broker's clock.

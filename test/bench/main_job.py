@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What a fleet's telemetry costs: cars publish JSON, which goes into a stream and into state.
 
 Prints a Markdown table with the medians of each set-up and rate. CPU is summed over the nodes, and

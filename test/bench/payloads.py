@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Measures narud's CPU for the same batch as JSON, as gzipped JSON and as Protobuf.
 
 A batch has 60 samples. One rule puts it into a stream, and another into the car's state. The

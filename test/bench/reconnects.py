@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """All cars connect at once, with TLS and client certificates, to narud and to mosquitto.
 
 No car resumes a TLS session. All certificates have P-256 keys, and the cars share one. The broker

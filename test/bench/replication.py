@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """replication.py [--small] [--only PART,PART]: what replication costs, and how fast it fails over.
 
 Prints a Markdown table. Three nodes run on loopback and share the machine's processors and disk.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """What many devices cost three nodes: memory, pages, failover, restart and a campaign.
 
 The devices connect in turns. Each leaves a persistent session, a subscription, presence and a state

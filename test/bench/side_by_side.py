@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Compares the CPU of builds of narud, such as the ordinary one and that of deploy/optimize.sh.
 
 Each build runs the main job on three nodes of its own, and all run at the same time. The speed of a

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """sinks.py [--small] [--only PART,PART]: what it costs narud to drain a backlog through each sink.
 
 Prints a Markdown table. The backlog has 1,000,000 records of 200 bytes from 20,000 cars. MinIO,

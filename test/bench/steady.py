@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Whether three nodes carry a fleet that reports once a second, while commands are timed.
 
 Prints a Markdown table with a line for each minute. Latency counts from the time when a message

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs the loads from which deploy/optimize.sh takes the compiler's profile.
 
 They are the main job on one node and on three, commands, and the live paths. Each narud writes its

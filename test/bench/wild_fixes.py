@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Compares the trips of recorded tracks with those of the same tracks with 1 % wild fixes.
 
     wild_fixes.py TRACKS.csv

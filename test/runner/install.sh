@@ -32,15 +32,66 @@ install_test_packages() {
   install_debian_packages <(printf '%s\n' "${missing[@]}") > "$LOGS/install.log" 2>&1
 }
 
+# is_at_least VERSION COMMAND...: true if the first version that the command prints is no lower.
+is_at_least() {
+  local found
+  found=$("${@:2}" 2> /dev/null | grep -oE '[0-9]+(\.[0-9]+)+' | head -n 1)
+  [ -n "$found" ] && printf '%s\n' "$1" "$found" | sort --version-sort --check=quiet
+}
+
+# link_programs DIRECTORY PROGRAM...: puts only these on the PATH. A directory of conda-forge also
+# has programs such as openssl, which would hide Debian's.
+link_programs() {
+  local program
+  for program in "${@:2}"; do ln -sf "$PWD/$1/bin/$program" "$VENV/bin/" || return 1; done
+  hash -r
+}
+
+install_python() {
+  local python wanted
+  python=python$(< .python-version) wanted=$(cat .python-version test/requirements.txt)
+  [ -x "$PYTHON" ] && [ "$(cat "$VENV/.of" 2> /dev/null)" = "$wanted" ] && return 0
+  rm -rf "$VENV" && hash -r
+  if ! "$python" -c 'import ensurepip' 2> /dev/null; then
+    install_conda_packages build/cpython "python=$(< .python-version)" || return 1
+    python=build/cpython/bin/$python
+  fi
+  echo "installing: test/requirements.txt"
+  { "$python" -m venv "$VENV" &&
+      "$PYTHON" -m pip install --only-binary :all: --no-deps -r test/requirements.txt
+  } > "$LOGS/pip.log" 2>&1 && echo "$wanted" > "$VENV/.of"
+}
+
+# It trusts the same CAs as Debian's Java.
+install_java() {
+  is_at_least 25 java --version && return 0
+  install_conda_packages build/java openjdk=25 && link_programs build/java java &&
+    ln -sf /etc/ssl/certs/java/cacerts build/java/lib/jvm/lib/security/
+}
+
+# Debian's Maven downloads the newer one.
+install_maven() {
+  is_at_least 3.10 mvn -B --version && return 0
+  echo "installing: Maven"
+  rm -rf build/maven && mvn -q -B dependency:copy -DoutputDirectory=build/maven \
+    -Dartifact=org.apache.maven:apache-maven:3.10.3:tar.gz:bin > "$LOGS/maven.log" 2>&1 &&
+    tar -xf build/maven/*.tar.gz -C build/maven --strip-components=1 && link_programs build/maven mvn
+}
+
+install_node() {
+  is_at_least 26 node --version && return 0
+  install_conda_packages build/node nodejs=26 && link_programs build/node node npm
+}
+
 # install_maven_packages POM DIRECTORY [MAVEN OPTION...]
 install_maven_packages() {
   local from=$1 to=$2
   shift 2
   cmp -s <(cat "$from"; echo "$*") "$to/.of" && return 0
   echo "installing: $from into $to"
-  rm -rf "$to" && mkdir -p "$to" && mvn -q -B -f "$from" "$@" dependency:copy-dependencies \
-    -DincludeScope=runtime -DoutputDirectory="$PWD/$to" > "$LOGS/maven.log" 2>&1 &&
-    { cat "$from"; echo "$*"; } > "$to/.of"
+  rm -rf "$to" && mkdir -p "$to" && mvn -q -B -f "$from" "$@" validate \
+    dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$PWD/$to" \
+    > "$LOGS/maven.log" 2>&1 && { cat "$from"; echo "$*"; } > "$to/.of"
 }
 
 install_kafka() { install_maven_packages test/kafka/pom.xml "$@"; }
@@ -78,11 +129,12 @@ install_aws_sdks() {
 }
 
 install_for_basic_tests() {
-  install_test_packages deploy/packages.txt test/basic_packages.txt && install_kafka build/kafka
+  install_test_packages deploy/packages.txt test/basic_packages.txt && install_python &&
+    install_java && install_maven && install_kafka build/kafka
 }
 
 install_for_all_tests() {
-  install_test_packages test/packages.txt &&
+  install_test_packages test/packages.txt && install_node &&
     install_node_packages test/system/interop/mqttjs build/mqttjs &&
     install_node_packages test/system/dashboard/provider build/provider &&
     install_linearizability_checker &&

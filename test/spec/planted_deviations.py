@@ -26,7 +26,6 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 TABLE = ROOT / "test" / "spec" / "deviations.csv"
 TREE = ROOT / "build" / "deviations"
 BUILD = TREE / "build" / "release"  # Where the preset has it, so that ccache knows the files.
-PYTHON = "/usr/bin/python3"  # The one that Debian's pytest belongs to.
 BUILD_SECONDS, TEST_SECONDS = 1800, 240
 
 
@@ -75,7 +74,7 @@ def build():
 def run_test(test):
     """pytest's exit code: 0 passed, 1 failed; anything else is no answer."""
     file, name = test.split("::")
-    return run([PYTHON, "-m", "pytest", "-q", "-x", "-p", "no:cacheprovider", "--timeout", "60",
+    return run([sys.executable, "-m", "pytest", "-qx", "-p", "no:cacheprovider", "--timeout", "60",
                 str(ROOT / "test" / file), "-k", name], TEST_SECONDS,
                env={**os.environ, "NARUD": str(BUILD / "bin" / "narud"),
                     "NARU_MEASURE": "1",  # Some deviations only make the broker late.
