@@ -21,6 +21,10 @@ jobs:
         with:
           fetch-depth: 0  # Some checks read earlier commits.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/setup-go@v6  # .ci/run installs Python, Java, Maven and Node.js.
+        with:
+          go-version-file: test/linearizability/go.mod
+          cache: false
       - uses: actions/cache@v4
         with:
           path: |

@@ -37,7 +37,7 @@ func (r record) canHave(version int64) bool {
 	return version == r.version || (r.isUnstated && version > r.version)
 }
 
-func step(state, input, _ interface{}) (bool, interface{}) {
+func step(state, input, _ any) (bool, any) {
 	r, c := state.(record), input.(call)
 	switch {
 	case !c.IsWrite:
@@ -94,7 +94,7 @@ func main() {
 	}
 	model := porcupine.Model{
 		Partition: byName,
-		Init:      func() interface{} { return record{} },
+		Init:      func() any { return record{} },
 		Step:      step,
 	}
 	verdict := porcupine.CheckOperationsTimeout(model, history, 5*time.Minute)
