@@ -39,6 +39,7 @@ add_custom_command(OUTPUT ${PACKED}/naru.bash
   COMMAND sh -c "${as_built_for} '$<TARGET_FILE:naru>' completion bash > '${PACKED}/naru.bash'"
   DEPENDS naru VERBATIM)
 add_custom_target(naru_package_files DEPENDS ${packed_files} ${PACKED}/naru.bash)
+include(deb/gcc_runtime.cmake)
 
 install(FILES systemd/naru.service systemd/naru-backup.service systemd/naru-backup.timer
         DESTINATION lib/systemd/system COMPONENT system)

@@ -9,6 +9,9 @@ if(CCACHE_PROGRAM)
   # What one clone has compiled serves every other clone on the machine.
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}
       CCACHE_NOHASHDIR=1 CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE_PROGRAM})
+  if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)  # ccache cannot tell that from a script named c++.
+    list(INSERT CMAKE_CXX_COMPILER_LAUNCHER 3 CCACHE_COMPILERTYPE=gcc)
+  endif()
 endif()
 
 include_directories(${PROJECT_SOURCE_DIR})
