@@ -1,6 +1,6 @@
 // The collections of named definitions: alerts, trips and zones.
 import { linesOf } from "../ui/format";
-import { ApiError, call, get, getOrNull, path } from "./client";
+import { call, get, getOrNull, path } from "./client";
 import type { JsonObject } from "./types";
 
 export type Definition = JsonObject & { name: string; source: "file" | "api"; problem?: string };
@@ -9,8 +9,8 @@ export async function listDefinitions<T = Definition>(collection: string): Promi
   return (await get<Record<string, T[]>>(path(collection)))[collection] ?? [];
 }
 
-/** A definition as it is now. A node of an earlier release gives no version. */
-type Current = JsonObject & { version?: number };
+/** A definition as it is now. */
+type Current = JsonObject & { version: number };
 
 export async function readDefinition(url: string): Promise<Current> {
   const current = await getOrNull<Current>(`${url}?with_version=true`);
@@ -22,15 +22,8 @@ export async function readDefinition(url: string): Promise<Current> {
 export async function putDefinition(
   url: string,
   body: object,
-  version: number | undefined,
-): Promise<void> {
-  try {
-    await call("PUT", version === undefined ? url : `${url}?if_version=${version}`, body);
-  } catch (error) {
-    // A cluster below format version 4 refuses the parameter itself.
-    if (!(error instanceof ApiError && error.message.startsWith("if_version "))) throw error;
-    await call("PUT", url, body);
-  }
+  version: number): Promise<void> {
+  await call("PUT", `${url}?if_version=${version}`, body);
 }
 
 /** Unlike a plain PUT, it does not replace a definition of the same name. */
@@ -69,7 +62,7 @@ export async function mergeEdits(
   url: string,
   loaded: JsonObject,
   edited: JsonObject,
-): Promise<[JsonObject, version: number | undefined]> {
+): Promise<[JsonObject, version: number]> {
   const current = await readDefinition(url);
   const [base, merged] = [withOptions(loaded, {}), withOptions(current, {})];
   for (const key of Object.keys({ ...base, ...edited })) {

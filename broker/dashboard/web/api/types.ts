@@ -196,7 +196,7 @@ export interface DryRun extends Campaign {
   preview?: string[];
   /** Null if the ids could not be checked. */
   unknown_devices?: string[] | null;
-  /** Absent for a list of ids, or if a node of an earlier release has answered. */
+  /** Absent for a list of ids. */
   selection?: string;
 }
 
@@ -368,7 +368,7 @@ export interface Trip {
   started_at: number;
   ended_at: number;
   distance_m: number | null;
-  /** Null if the distance is unknown. A trip of release 0.3.0 lacks it. */
+  /** Null if the distance is unknown. A trip that release 0.3.0 has stored lacks it. */
   distance_source?: string | null;
   top_speed: number | null;
   reason?: string;

@@ -2,7 +2,6 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { path } from "../api/client";
 import { suggestTags } from "../api/doubts";
-import { useHasFormat4 } from "../api/format";
 import { useFields, usePoll, useSettled } from "../api/hooks";
 import { may } from "../api/session";
 import { href, navigate, useParameter } from "../router";
@@ -41,8 +40,7 @@ export function Fleet(): VNode {
   const [tags] = useParameter("tags");
   const [hasOptions, setHasOptions] = useState(false);
   const text = useSettled(typed.trim());
-  const hasFormat4 = useHasFormat4();
-  const [find, search] = hasFormat4 && searchForm(text) ? [text, ""] : ["", text];
+  const [find, search] = searchForm(text) ? [text, ""] : ["", text];
   const selection = { search, find, connected, where, signals };
   const alerts = useAlerts();
   // The check can read every device, so it is not a part of the list's polling.
@@ -101,7 +99,7 @@ export function Fleet(): VNode {
           <DeviceList selection={selection} chosenTags={namesOf(tags)} alerts={alerts} />
         )}
         {view !== "list" && (
-          <FleetMap selection={{ ...selection, where: hasFormat4 ? where : "" }} alerts={alerts} />
+          <FleetMap selection={selection} alerts={alerts} />
         )}
       </div>
     </>

@@ -1,7 +1,6 @@
 // The open alerts, and the definitions of alerts and trips.
 import type { VNode } from "preact";
 import { listDefinitions } from "../../api/definitions";
-import { useHasFormat4 } from "../../api/format";
 import { usePoll } from "../../api/hooks";
 import { may } from "../../api/session";
 import { href, useParameter } from "../../router";
@@ -78,14 +77,11 @@ function Inbox() {
           <option key={name}>{name}</option>
         ))}
       </select>
-      {useHasFormat4() && (
         <Choice
           label="Acknowledgement"
           options={states}
           value={acknowledged}
-          set={setAcknowledged}
-        />
-      )}
+          set={setAcknowledged} />
     </>
   );
   return <OpenAlerts limit={25} alert={alert} acknowledged={acknowledged} tools={tools} />;

@@ -1,6 +1,5 @@
 import type { ComponentChildren, VNode } from "preact";
 import { call, path } from "../../api/client";
-import { useHasFormat4 } from "../../api/format";
 import { useAction, useGet, usePoll, useHasMoved } from "../../api/hooks";
 import { may } from "../../api/session";
 import type { ClusterAnswer, OpenAlert } from "../../api/types";
@@ -23,7 +22,7 @@ export function NewAlertCount(): VNode | null {
   const url = path("open-alerts", { sort: "inbox", limit: 1 });
   const key = String(useStore(acknowledgements));
   const { data } = usePoll(
-    useHasFormat4() ? key : null,
+    may("listOpenAlerts") ? key : null,
     () => call<Page>("GET", url).catch(() => null),
     5000,
   );
@@ -47,11 +46,9 @@ export function OpenAlerts(props: {
   tools?: ComponentChildren;
 }): VNode | null {
   const { tools, ...query } = props;
-  const hasFormat4 = useHasFormat4();
-  const sort = hasFormat4 ? "inbox" : "";
-  const pager = usePager("open-alerts", JSON.stringify([query, sort]));
-  const list = path("open-alerts", { ...query, sort, after: pager.after });
-  const page = useGet<Page>(hasFormat4 === undefined ? null : list, 3000);
+  const pager = usePager("open-alerts", JSON.stringify(query));
+  const list = path("open-alerts", { ...query, sort: "inbox", after: pager.after });
+  const page = useGet<Page>(list, 3000);
   const onAcknowledged = () => {
     page.reload();
     acknowledgements.set(acknowledgements.value + 1);

@@ -78,7 +78,7 @@ export const TRIP: Kind = {
     {
       key: "silent",
       label: "Silent",
-      hint: "Ends a trip after this long without reports or without a fix. Empty means 15m if a condition reads the speed (behaviour 0.3: never; 0.4: always).",
+      hint: "Ends a trip after this long without reports or without a fix. Empty means 15m if a condition reads the speed.",
     },
     {
       key: "odometer",

@@ -1,8 +1,8 @@
 // The bans of a client: showing and removing them, and banning its id.
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { call, get, isOutage, path } from "../../api/client";
-import { asError, useFields, usePoll, type Loaded } from "../../api/hooks";
+import { call, get, path } from "../../api/client";
+import { useFields, usePoll, type Loaded } from "../../api/hooks";
 import { may } from "../../api/session";
 import type { ClusterAnswer, Device } from "../../api/types";
 import { count, moment } from "../../ui/format";
@@ -45,12 +45,7 @@ async function loadBans(id: string, user?: string | null): Promise<Bans> {
 }
 
 export function useBans(id: string, user?: string | null): Loaded<Bans> {
-  const load = () =>
-    loadBans(id, user).catch((thrown: unknown) => {
-      if (isOutage(asError(thrown))) throw thrown;
-      return { bans: [] }; // A store of an earlier format version has no bans.
-    });
-  return usePoll<Bans>(JSON.stringify([id, user]), load, 5000);
+  return usePoll<Bans>(JSON.stringify([id, user]), () => loadBans(id, user), 5000);
 }
 
 /** Returns a sentence about the ban that keeps the device from connecting, if it has one. */

@@ -16,12 +16,11 @@ const SCOPES: [string, string][] = [
 
 export interface Erasure {
   known: boolean;
-  /** A node of an earlier release sends neither list. */
-  erased?: Record<string, number>;
-  left?: { kind: string; count: number | null; names: string[]; reason: string }[];
+  erased: Record<string, number>;
+  left: { kind: string; count: number | null; names: string[]; reason: string }[];
 }
 
-export function ErasureResult({ known, erased = {}, left = [] }: Erasure): VNode {
+export function ErasureResult({ known, erased, left }: Erasure): VNode {
   const counts = Object.entries(erased)
     .filter(([, count]) => count > 0)
     .map(([kind, count]) => `${words(kind)} ${number(count)}`);

@@ -1,8 +1,8 @@
 // Why a device is not reliably there: its reconnects, its refused connections, or a mistyped id.
 import type { VNode } from "preact";
 import { call, path } from "../../api/client";
-import { useHasFormat4 } from "../../api/format";
 import { usePoll } from "../../api/hooks";
+import { may } from "../../api/session";
 import type { Device } from "../../api/types";
 import { moment, number } from "../../ui/format";
 import { Message } from "../../ui/Message";
@@ -64,7 +64,7 @@ export function LastRefusal({ id, device }: { id: string; device?: Device }): VN
 }
 
 export function NearDevices({ id }: { id: string }): VNode | null {
-  const url = useHasFormat4() ? path("devices", { near: id, limit: 500 }) : null;
+  const url = may("listDevices") ? path("devices", { near: id, limit: 500 }) : null;
   const near = useHint<{ devices: Device[] }>(url, Infinity)?.devices ?? [];
   const inOtherCase = near.filter((each) => each.id.toLowerCase() === id.toLowerCase());
   const devices = inOtherCase.length > 0 ? inOtherCase : near.slice(0, 5);
