@@ -41,7 +41,7 @@ def write_alerts(node):
     naru(node, "devices", "erase", "erased", "--all", "--yes")
 
 
-def use_alerts(node):
+def use_alerts(node, is_restored=False):
     for path, body in DEFINITIONS.items():
         assert body.items() <= node.get(f"/v1/{path}").items()
     assert node.api("GET", "/v1/devices/erased")[0] == 404
@@ -60,9 +60,10 @@ def use_alerts(node):
     trips = sorted(node.get("/v1/devices/car/trips")["trips"], key=lambda each: each["started_at"])
     # The trip of an archive has ended after 15 minutes of silence, except in behaviour 0.3.
     is_archive = events[0]["at"] - alert["acknowledged_at"] > 900_000
+    reason = "rolled_back" if is_restored else "silence"
     assert [(each["start"]["lat"], each["top_speed"], each["reason"]) for each in trips] == (
-        [(37.999, 70, "silence"), (38.001, 40, "stopped")]
-        if is_archive and node.status()["behaviour"] != "0.3"
+        [(37.999, 70, reason), (38.001, 40, "stopped")]
+        if is_restored or is_archive and node.status()["behaviour"] != "0.3"
         else [(37.999, 70, "stopped")]
     )
     assert 660 < sum(each["distance_m"] for each in trips) < 670  # 0.006 degrees of latitude.

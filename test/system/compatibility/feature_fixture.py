@@ -1,6 +1,6 @@
-"""Writes and opens archives with the stores of one node or of a replicated cluster, and their CA.
+"""Writes and opens archives with the stores or the backup of one node or of a replicated cluster.
 
-An archive has the CA's key, which signs nothing else.
+An archive also has the device CA and its key, which signs nothing else.
 """
 
 import contextlib
@@ -8,7 +8,7 @@ import socket
 import tempfile
 
 from certificates import openssl
-from cluster_actions import await_format, naru
+from cluster_actions import await_format, await_problem, naru
 from device_ca import DeviceCa
 from feature_items import feature_settings
 from narud_server import STATE_RULE, Server
@@ -19,11 +19,13 @@ from replicated_fixture import make_nodes, start_all
 from store_fixture import SECTIONS, pack
 
 KINDS = ("node", "cluster")
+BACKUP_KINDS = ("node_backup", "cluster_backup")
+BACKUP_COMMANDS = {"node": "store", "cluster": "cluster"}
 
 
 @contextlib.contextmanager
-def stopped_nodes(kind, host, settings=""):
-    """Yields the nodes and their CA."""
+def stopped_nodes(kind, host, settings="", configure=lambda _nodes: None):
+    """Yields the nodes and their CA. configure(nodes) can add to their configuration."""
     with contextlib.ExitStack() as stack:
         ca = DeviceCa(stack.enter_context(tempfile.TemporaryDirectory()))
         nodes = make_nodes(host) if kind == "cluster" else [Server("", SECTIONS)]
@@ -32,6 +34,7 @@ def stopped_nodes(kind, host, settings=""):
             node.settings = settings + feature_settings(ca)
             node.sections += STATE_RULE
         stack.callback(ca.close)
+        configure(nodes)
         yield nodes, ca
 
 
@@ -41,14 +44,14 @@ def start(nodes, await_cluster=await_released_cluster):
         await_cluster(nodes)
 
 
-def write_archives(stem, version, write, settings=""):
-    """Writes STEM_node.tar.xz and STEM_cluster.tar.xz, in that format version whatever the build
-    could write. write(node, ca) fills the stores."""
+def write_archives(stem, version, write, settings="", configure=lambda _nodes: None):
+    """Writes STEM_KIND.tar.xz for each of KINDS and BACKUP_KINDS, in that format version whatever
+    the build could write. write(node, ca) fills the stores."""
     settings += f"max_format_version {version}\n"
     assert socket.gethostname() == "fixture", "RocksDB stores the host name; see record_release.py"
     for kind in KINDS:
         # The nodes try each other's stored addresses in the test. No test listens on this one.
-        with stopped_nodes(kind, "127.78.82.3", settings) as (nodes, ca):
+        with stopped_nodes(kind, "127.78.82.3", settings, configure) as (nodes, ca):
             start(nodes)
             await_format(nodes, version)
             write(nodes[0], ca)
@@ -57,19 +60,40 @@ def write_archives(stem, version, write, settings=""):
             stores = {f"{index}/": node.data for index, node in enumerate(nodes)}
             pack({"ca/": ca.home, **stores}, f"{stem}_{kind}.tar.xz")
 
+            # A backup flushes the write-ahead log, so it is taken after the stores are archived.
+            start(nodes)
+            backup = nodes[0].directory / "backup"
+            naru(nodes[0], BACKUP_COMMANDS[kind], "backup", backup)
+            pack({"ca/": ca.home, "backup/": backup}, f"{stem}_{kind}_backup.tar.xz")
+
+
+def start_from_backup(nodes, kind, backup):
+    """A restored cluster holds its unfinished commands. This releases them."""
+    naru(nodes[0], BACKUP_COMMANDS[kind], "restore", backup, "--data", nodes[0].data)
+    start_all(nodes)
+    if kind == "cluster":
+        await_problem(nodes[0], "held")
+        await_settled(nodes[:1], health="red")
+        naru(nodes[0], "held", "--release")
+        await_settled(nodes)
+
 
 @contextlib.contextmanager
-def opened_archive(stem, kind, servers, settings=""):
+def opened_archive(stem, kind, servers, settings="", configure=lambda _nodes: None):
     """Runs the current build on an archive. Yields a node and the CA."""
-    with stopped_nodes(kind, "127.0.0.1", settings) as (nodes, ca):
+    layout = kind.removesuffix("_backup")
+    with stopped_nodes(layout, "127.0.0.1", settings, configure) as (nodes, ca):
         servers.extend(nodes)
         extract(f"{stem}_{kind}.tar.xz", ca.directory)
         # The same CA with current dates. A node with an expired one is not healthy.
         stored = (ca.home / "ca.crt").rename(ca.home / "stored.crt")
         openssl("x509", "-in", stored, "-signkey", ca.home / "ca.key", "-days", 3650,
                 "-out", ca.home / "ca.crt")
-        for index, node in enumerate(nodes):
-            (ca.directory / str(index)).replace(node.data)
-            naru(node, "store", "check", "--data", node.data)
-        start(nodes, await_settled)
+        if kind in BACKUP_KINDS:
+            start_from_backup(nodes, layout, ca.directory / "backup")
+        else:
+            for index, node in enumerate(nodes):
+                (ca.directory / str(index)).replace(node.data)
+                naru(node, "store", "check", "--data", node.data)
+            start(nodes, await_settled)
         yield nodes[-1], ca

@@ -81,11 +81,11 @@ def write_fleet(node, ca, hook):
     (ca.home / "fleet.json").write_text(json.dumps(notes))
 
 
-def use_fleet(node, ca, hook, join):
+def use_fleet(node, ca, hook, join, is_restored=False):
     notes = json.loads((ca.home / "fleet.json").read_text())
     await_record_set(node)
     use_guards(node, join)
-    use_alerts(node)
+    use_alerts(node, is_restored)
 
     records = node.records("telemetry", "from=earliest&key=rented")
     assert [json.loads(each["payload"]) for each in records] == [{"renter": 2}]

@@ -8,7 +8,6 @@ import contextlib
 import json
 
 from alert_fixture import change
-from cluster_actions import await_format
 from command_devices import UNLOCK, await_command, send_command, take_commands
 from feature_fixture import write_archives
 from format_3_fixture import STEM, WAITING_GUARD, publish_report
@@ -50,7 +49,6 @@ def use_trip(node, join):
 
 
 def write_format_4(node):
-    await_format([node], 4)
     write_trip(node)
     change(node, "PUT", "alerts/fast", {"when": "speed > 50", "for": "1s"})
     with contextlib.closing(take_commands(connect(node, "car"))) as car:
@@ -65,8 +63,13 @@ def write_format_4(node):
     ApiClient(node, token).post("/v1/devices/car/commands", body).expect(201)
 
 
-def use_format_4(node, join):
-    use_trip(node, join)
+def use_format_4(node, join, is_restored=False):
+    if is_restored:  # A restore ends the open trips.
+        [trip] = wait_until(lambda: node.get("/v1/devices/van/trips?from=0")["trips"],
+                            PATIENCE_SECONDS, "the end of the trip")
+        assert trip["end"]["lat"] == 50.01
+    else:
+        use_trip(node, join)
     (token,) = node.get("/v1/tokens")["tokens"]
     assert RANGE.items() <= token.items()
     (command,) = node.get("/v1/commands?sender=token:renter")["commands"]

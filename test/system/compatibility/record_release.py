@@ -9,6 +9,7 @@ RocksDB writes the host name into its table files, hence the neutral one. Build 
 oldest supported Debian, because a newer RocksDB reads the files of an older one.
 """
 import argparse
+import contextlib
 import functools
 import pathlib
 import tempfile
@@ -17,6 +18,8 @@ from command_help import find_commands
 from feature_fixture import write_archives
 from feature_items import write_features
 from fleet_items import webhook, write_fleet
+from format_4_fixture import write_format_4
+from operation_items import Services, write_operations
 from release_files import RELEASES_DIRECTORY
 from store_fixture import write_fixtures
 from surface_commands import collect_environment, collect_options
@@ -38,6 +41,10 @@ def record(release, version):
     with webhook() as hook:
         write_archives(target / "fleet", version, functools.partial(write_fleet, hook=hook),
                        hook.settings)
+    write_archives(target / "senders", version, lambda node, _ca: write_format_4(node))
+    with contextlib.closing(Services()) as services:
+        write_archives(target / "operations", version, write_operations,
+                       configure=services.configure)
     # A name that depends on timing is not part of the contract.
     runs = [run_scenario([release]) for _ in range(3)]
     lists = {name: set.intersection(*(run[name] for run in runs)) for name in runs[0]}

@@ -22,6 +22,8 @@ SECTIONS = {
     "alert": ("alert a{n}", {"when": "speed > 0"}),
     "trip": ("trip t{n}", {"begin": "speed > 0"}),
     "zone": ("zone z{n}", {"file": "zone.json"}),
+    "command_grant": ("command_grant g{n}", {"username": "u"}),
+    "mapping": ("mapping m{n}", {"match": "m{n}-*", "topic": "m{n}/${device}"}),
     "sink kafka": ("sink kafka k{n}", {"from": "s", "brokers": "127.0.0.1:1", "topic": "t"}),
     "sink file": ("sink file f{n}", {"from": "s", "directory": "files{n}"}),
     "sink http": ("sink http h{n}", {"from": "s", "url": URL}),
@@ -45,9 +47,9 @@ FILES = {"zone.json": '{"type":"Polygon","coordinates":[[[0,0],[1,0],[1,1],[0,0]
          "report.proto": 'syntax = "proto3"; message Report { double speed = 1; }'}
 SINGLE_SECTIONS = ("global", "cluster")  # A file has these once.
 # These entries conflict with others of their section, so each gets its own file.
-STANDALONE = ("per_listener_settings true", "clientid ")
+STANDALONE = ("per_listener_settings true", "clientid ", "firmware_", "oidc_")
 # An entry or key, and the required key whose place it takes.
-REPLACES = {"commands true": "to", "clientid": "remote_clientid"}
+REPLACES = {"commands true": "to", "clientid": "remote_clientid", "local true": "username"}
 
 # The rest is needed only for recording.
 TLS = "certfile file; keyfile file"
@@ -61,18 +63,28 @@ KEY_VALUES = {"column_types": "speed double", "dashboard_tile_url": URL + "/{z}/
               "tag": "name text", "aws_sts_url": URL, "aws_metadata_url": URL,
               "jwt_role_map": "viewer staff", "api_sink_host": "127.0.0.1:1",
               "api_sink_secret": "name text", "time_zone": "+09:00", "position": "lat, lon",
-              "encryption": "AES256", "proto_file": "report.proto", "proto_message": "Report"}
+              "encryption": "AES256", "proto_file": "report.proto", "proto_message": "Report",
+              "default_message_expiry": "late/# 1h", "api_origin": URL, "oidc_issuer": URL,
+              "firmware_url": URL, "firmware_s3_endpoint": URL, "firmware_s3_metadata_url": URL,
+              "body_template": "${speed}", "result": "r{n}/${device}",
+              "availability": "a{n}/${device}", "silent": "15m", "firmware_bucket": "bucket"}
 AWS_KEYS = ["region r", "region r; aws_access_key_id a", "region r; aws_secret_access_key s"]
 SINK = ["certfile file", "keyfile file", "username u", "password p", "format csv", "columns speed",
         "format parquet; columns speed", "encryption aws:kms", *AWS_KEYS]
+FIRMWARE = "listener auto 127.0.0.1; protocol http_firmware"
 MSK = "tls true; sasl_mechanism aws_msk_iam"
 KAFKA = ["tls true", "sasl_username u", "sasl_token_file file", "sasl_mechanism oauthbearer",
          "tls true; certfile file", "tls true; keyfile file", "tls true; region r", MSK,
          *(f"{MSK}; {keys}" for keys in AWS_KEYS)]
 REQUIRED_LINES = {
-    "global": ["jwt_secret_file file"],
+    "global": ["jwt_secret_file file", FIRMWARE, f"firmware_url {URL}; {FIRMWARE}",
+               "oidc_client_id c", f"oidc_issuer {URL}", f"oidc_issuer {URL}; oidc_client_id c"],
+    "command_grant": ["command c"],
+    "mapping": ["result r{n}/${device}", "succeeded_when true", "via v",
+                "result r{n}/${device}; succeeded_when true"],
     "listener": [TLS, MUTUAL_TLS, f"{TLS}; cafile file", "certfile file", "keyfile file",
-                 "protocol websockets", "listener 0 /run/naru/mqtt.sock", "psk_file file"],
+                 "protocol websockets", "listener 0 /run/naru/mqtt.sock", "psk_file file",
+                 "protocol http_api"],
     "per-listener": ["jwt_secret_file file"],
     "rule": ["split samples", "to $state", "lookup file", "lookup_key k", "proto_file report.proto",
              "payload protobuf; proto_file report.proto", "payload protobuf"],

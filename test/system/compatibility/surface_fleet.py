@@ -44,9 +44,9 @@ def observe_history(observer, node):
     observe_all(
         observer, node,
         f"GET {CAR}/history?signals=speed", f"GET {CAR}/history?signals=speed&points=2",
-        f"GET {CAR}/track", f"GET {CAR}/events", f"GET {CAR}/trips",
+        f"GET {CAR}/track", f"GET {CAR}/events", f"GET {CAR}/trips", f"GET {CAR}/distance",
         ("devices history", "car", "--signals", "speed"),
-        *((f"devices {verb}", "car") for verb in ("track", "events", "trips")))
+        *((f"devices {verb}", "car") for verb in ("track", "events", "trips", "distance")))
     for stream in ("alerts", "trips"):
         for record in node.records(stream):
             observer.note_json(f"stream {stream}", json.loads(record["payload"]))
@@ -161,6 +161,7 @@ def observe_replication(observer):
     with contextlib.closing(ReplicatedCluster(3, "shards 1", "", zones)) as cluster:
         await_released_cluster(cluster.start().nodes)
         observe_all(observer, cluster.nodes[0], "GET /v1/nodes", "GET /v1/lanes", "nodes", "lanes",
-                    "POST /v1/cluster/upgrade", "cluster upgrade")
+                    "POST /v1/cluster/upgrade", "cluster upgrade", "POST /v1/balance",
+                    "clients balance")
         observer.note_metrics(cluster.nodes[0])
         observe_repair(observer, cluster.nodes)

@@ -27,12 +27,13 @@ from store_fixture import (
 from surface_commands import run
 from surface_features import observe_features
 from surface_fleet import observe_fleet, observe_replication
+from surface_operations import observe_operations
 
 JSON_TYPES = {dict: "object", list: "array", str: "string", bool: "boolean", int: "number",
               float: "number"}
 # Fields that are null or not depending on timing. They are recorded with the type "any".
 VARYING_FIELDS = re.compile(r"(sinks|sources).*\.(last_error|lag|lag_s)$|^naru bench "
-                            r"|campaign.*ended_at$")
+                            r"|campaign.*ended_at$|retire 200: failure$")
 
 SECTIONS = """
 stream telemetry
@@ -416,6 +417,7 @@ def run_scenario(releases, expected_sys_topics=()):
         observe_single_node(observer, releases)
         observe_features(observer)
         observe_fleet(observer)
+        observe_operations(observer)
         cluster.result()
     observe_replication(observer)
     return observer.lists
