@@ -1,7 +1,4 @@
-"""A naru command that gives up records asks on a terminal, and tells a script what went.
-
-Behaviour 0.4 asks every caller on a terminal. typed_command_test.py has the other behaviours.
-"""
+"""A naru command that gives up records asks on a terminal, and tells a script what went."""
 import contextlib
 import os
 import pty
@@ -24,7 +21,8 @@ def on_terminal(broker, answer, *words):
     ours, theirs = pty.openpty()
     os.write(ours, answer.encode())
     screen = b""
-    with subprocess.Popen([naru_binary(), "--socket", broker.api_socket, *words],
+    # A shell gives each typed command its own process group.
+    with subprocess.Popen([naru_binary(), "--socket", broker.api_socket, *words], process_group=0,
                           stdin=theirs, stdout=theirs, stderr=theirs) as tool:
         os.close(theirs)
         with contextlib.suppress(OSError):  # Linux reports the end of the output as EIO.
@@ -55,7 +53,7 @@ def closed_target():
 @pytest.fixture
 def site(start_broker, join, closed_target):
     """Has two records in each of two streams, a queue, a retained message and a state."""
-    broker = start_broker(f"behaviour 0.4\napi_sink_host {closed_target}")
+    broker = start_broker(f"api_sink_host {closed_target}")
     sleeper = join(broker, V5, "sleeper", **keep(V5))
     sleeper.subscribe("log/#", 1)
     sleeper.disconnect()
@@ -153,7 +151,7 @@ def test_only_a_loss_or_a_slip_is_asked_about(site):
 
 
 def test_a_start_in_the_past_is_questioned(start_broker):
-    broker = start_broker("behaviour 0.4")
+    broker = start_broker()
     change(broker, "PATCH", "devices/car/state", {"reported": {"speed": 50}})
     words = "cmd", "send", "car*", "reboot", "--match", "--start=-10m"
     status, screen = on_terminal(broker, "n\n", *words)
@@ -164,7 +162,7 @@ def test_a_start_in_the_past_is_questioned(start_broker):
 def test_a_replacement_names_the_options_that_it_drops(start_broker, tmp_path):
     (tmp_path / "acl").write_text("")
     (tmp_path / "zone").write_text('{"type":"Polygon","coordinates":[[[1,1],[2,1],[2,2],[1,1]]]}')
-    broker = start_broker(f"behaviour 0.4\nacl_file {tmp_path}/acl")
+    broker = start_broker(f"acl_file {tmp_path}/acl")
     for line, option, value in [("acl set a --access read --topic a/#", "--user", "ann"),
                                 ("alert set a --when speed>9", "--match", "van-*"),
                                 ("trip set b --begin speed>9", "--for", "5m"),

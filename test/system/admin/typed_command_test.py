@@ -1,4 +1,4 @@
-"""Which callers on a terminal naru asks: a person at an interactive shell, or also a script."""
+"""On a terminal, naru asks a person at an interactive shell, and does not ask a script."""
 import os
 import shlex
 
@@ -29,24 +29,19 @@ def is_asked(broker, run, *arguments):
     return asks
 
 
-BEHAVIOURS = pytest.mark.parametrize("behaviour, asks_person, asks_script", [
-    ("0.3", False, False), ("0.4", True, True), ("0.5", True, False)])
-
-
-@BEHAVIOURS
-def test_a_person_and_a_script(behaviour, asks_person, asks_script, start_broker, tmp_path):
-    broker = start_broker(f"behaviour {behaviour}")
+def test_a_person_and_a_script(start_broker, tmp_path):
+    broker = start_broker()
     line = naru_line(broker, "devices state car1 --delete")
     write_script(tmp_path / "job", line)
-    assert is_asked(broker, type_line, line, tmp_path) == asks_person
-    assert is_asked(broker, type_line, "./job", tmp_path) == asks_script
+    assert is_asked(broker, type_line, line, tmp_path)
+    assert not is_asked(broker, type_line, "./job", tmp_path)
     # As `ssh -t host job` and tmux start it.
-    assert is_asked(broker, on_terminal, ["./job"], tmp_path) == asks_script
+    assert not is_asked(broker, on_terminal, ["./job"], tmp_path)
 
     # A command that needs --yes never proceeds without it.
     line = naru_line(broker, "stream clear dead-letter")
     write_script(tmp_path / "job", line)
-    for typed, asks in (line, asks_person), ("./job", asks_script):
+    for typed, asks in (line, True), ("./job", False):
         screen = type_line(typed, tmp_path)
         assert "status=1" in screen and (QUESTION in screen) == asks, screen
         assert ("without --yes" in screen) != asks, screen
@@ -54,9 +49,8 @@ def test_a_person_and_a_script(behaviour, asks_person, asks_script, start_broker
 
 @needs_root
 @pytest.mark.parametrize("option", ["use_pty", "!use_pty"])
-@BEHAVIOURS
-def test_under_sudo(behaviour, asks_person, asks_script, option, start_broker, tmp_path):
-    broker = start_broker(f"behaviour {behaviour}")
+def test_under_sudo(option, start_broker, tmp_path):
+    broker = start_broker()
     (tmp_path / "sudoers").write_text(f"Defaults {option}, !fqdn\nroot ALL=(ALL:ALL) ALL\n")
     (tmp_path / "sudoers").chmod(0o440)
     inside = ["unshare", "-m", "sh", "-c", 'mount --bind sudoers /etc/sudoers && exec "$@"', "sh"]
@@ -64,13 +58,13 @@ def test_under_sudo(behaviour, asks_person, asks_script, option, start_broker, t
     write_script(tmp_path / "job", line)
     write_script(tmp_path / "job-with-sudo", f"sudo {line}")
     write_script(tmp_path / "job-with-su", f"su -c {shlex.quote(line)}")
-    for typed, asks in [(f"sudo {line}", asks_person), ("sudo ./job", asks_script),
-                        ("./job-with-sudo", asks_script), ("./job-with-su", asks_script)]:
+    for typed, asks in [(f"sudo {line}", True), ("sudo ./job", False),
+                        ("./job-with-sudo", False), ("./job-with-su", False)]:
         assert is_asked(broker, type_line, typed, tmp_path, inside) == asks, typed
 
 
-def test_a_token_that_cannot_read_the_status_gets_the_newest_behaviour(start_broker, tmp_path):
-    broker = start_broker(with_api("behaviour 0.3"))
+def test_with_a_token_that_cannot_read_the_status(start_broker, tmp_path):
+    broker = start_broker(with_api())
     token = create_token(broker, "operator", devices="car1")
     line = (f"{naru_binary()} --url http://127.0.0.1:{broker.listeners[-1][1]} --token {token} "
             "devices state car1 --delete")

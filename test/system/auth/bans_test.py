@@ -9,7 +9,7 @@ import pytest
 
 from cluster_actions import await_format, metric, names_on, naru, restore, run_naru
 from http_api import audit_records, client_of, with_api
-from narud_server import Server, naru_binary, wait_until
+from narud_server import naru_binary, wait_until
 from raw_mqtt import V5, V311, Client, Kind, connect_packet, keep
 from raw_websocket import Websocket
 from terminal_session import QUESTION, type_line
@@ -228,14 +228,6 @@ def test_bad_bans_are_refused(start):
     assert run_naru(node, "bans", "add", "address", "0.0.0.0/0").returncode == 2
     assert "there is no ban" in run_naru(node, "bans", "remove", "user", "car").stderr
     assert banned(node) == []
-
-
-def test_an_older_format_refuses_bans():
-    with contextlib.closing(Server("max_format_version 4\nflapping_ban 1h").start()) as node:
-        status, answer = node.api("PUT", path_of("client", "car"), {})
-        assert status == 409 and "a ban" in answer["error"]
-        flap(node, "car")
-        wait_until(lambda: "client_not_banned" in node.log(), 30)
 
 
 @pytest.mark.slow

@@ -40,26 +40,8 @@ def test_a_rejection_shows_no_tag_over_mqtt(broker, join) -> None:
 
 
 @pytest.mark.parametrize("guard", GUARDS)
-def test_only_a_report_keeps_a_job_beyond_its_expiry(start_broker, join, guard) -> None:
-    broker = start_broker("aws_iot true\nbehaviour 0.4")
-    car = join(broker)
-    report(broker, car.client_id, speed=0)
-    send_command(broker, car.client_id, "lost", expires_s=2, **guard)
-    assert "jobDocument" in ask(car, "start-next")["execution"]
-    send_command(broker, car.client_id, "clock", expires_s=2)
-    send_command(broker, car.client_id, "next")
-    await_command(broker, car.client_id, "clock", "expired")
-    assert "jobDocument" not in ask(car, "lost/get")["execution"]
-    assert [job["jobId"] for job in ask(car, "get")["inProgressJobs"]] == ["lost"]
-    assert ask(car, "start-next")["execution"]["jobId"] == "next"
-    assert "code" not in ask(car, "lost/update", status="IN_PROGRESS")
-    assert "jobDocument" in ask(car, "lost/get")["execution"]
-
-
-@pytest.mark.parametrize("guard", GUARDS)
-@pytest.mark.parametrize("behaviour", ["0.3", "0.5"])
-def test_a_started_job_stays_next_beyond_its_expiry(start_broker, join, behaviour, guard) -> None:
-    broker = start_broker(f"aws_iot true\nbehaviour {behaviour}")
+def test_a_started_job_stays_next_beyond_its_expiry(start_broker, join, guard) -> None:
+    broker = start_broker("aws_iot true")
     car = join(broker)
     report(broker, car.client_id, speed=0)
     send_command(broker, car.client_id, "started", expires_s=2, **guard)
@@ -73,18 +55,15 @@ def test_a_started_job_stays_next_beyond_its_expiry(start_broker, join, behaviou
     assert ask(car, "start-next")["execution"]["jobId"] == "later"
 
 
-@pytest.mark.parametrize("behaviour, state", [("0.3", "running"), ("0.4", "accepted"),
-                                              ("0.5", "running")])
-def test_a_started_job_passes_its_guard_until_a_report(start_broker, join, behaviour,
-                                                       state) -> None:
-    broker = start_broker(f"aws_iot true\nbehaviour {behaviour}")
+def test_a_started_job_passes_its_guard_until_a_report(start_broker, join) -> None:
+    broker = start_broker("aws_iot true")
     car = join(broker, V5, "car")
     report(broker, "car", speed=0)
     for job in "started", "reported":
         send_command(broker, "car", job, **GUARDS[1])
     assert ask(car, "start-next")["execution"]["versionNumber"] == 2
-    [listed] = broker.get(f"/v1/devices/car/commands?state={state}")["commands"]
-    assert [step["state"] for step in listed["states"]] == ["queued", "delivered", state]
+    [listed] = broker.get("/v1/devices/car/commands?state=running")["commands"]
+    assert [step["state"] for step in listed["states"]] == ["queued", "delivered", "running"]
     assert "jobDocument" in ask(car, "reported/get")["execution"]
     assert "code" not in ask(car, "reported/update", status="IN_PROGRESS")
     report(broker, "car", speed=90)

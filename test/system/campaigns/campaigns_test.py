@@ -139,9 +139,8 @@ def test_a_pattern_selects_a_device_that_has_just_connected(api, cars):
 
 
 @pytest.mark.unsanitized
-@pytest.mark.parametrize("behaviour", ["0.3", "0.4", "0.5"])
-def test_a_campaign_that_misses_its_start_by_its_expiry_aborts(start_broker, behaviour):
-    node = start_broker(f"behaviour {behaviour}\n{BROKER_SETTINGS}")
+def test_a_campaign_that_misses_its_start_by_its_expiry_aborts(start_broker):
+    node = start_broker(BROKER_SETTINGS)
     api, start_at = client_of(node, "commander"), int(time.time() + 3600) * 1000
     for name, expires_s in ("missed", 600), ("late", 7200):
         command = {**UNLOCK, "expires_s": expires_s}
@@ -150,10 +149,7 @@ def test_a_campaign_that_misses_its_start_by_its_expiry_aborts(start_broker, beh
     SteppedClock(node).set(7200)
     api = client_of(node.start(), "commander", "later")
     await_campaign(api, "late", lambda each: totals_of(each) == {"queued": 1})
-    if behaviour == "0.3":
-        await_campaign(api, "missed", lambda each: totals_of(each) == {"queued": 1})
-    else:
-        assert await_end(api, "missed") == ("aborted", {"pending": 1})
+    assert await_end(api, "missed") == ("aborted", {"pending": 1})
 
 
 def test_a_campaign_keeps_to_its_start_time_and_rate(api):

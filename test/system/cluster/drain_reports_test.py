@@ -43,7 +43,7 @@ def draining(node):
 
 
 def test_two_drained_nodes_of_three_are_named_and_a_warning(start_named):
-    first, second, third = start_named(3, "behaviour 0.4")
+    first, second, third = start_named(3)
     label = f"node {number_of(first)} (n1)"
     assert run_naru(first, "drain").stderr == ""
     wait_until(lambda: f"drained {label}" in screen_of(third, "status"), 15, "the drained node")
@@ -53,9 +53,7 @@ def test_two_drained_nodes_of_three_are_named_and_a_warning(start_named):
     status = third.status()
     assert (status["warnings"], status["cluster"]["drained"]) == ([], [number_of(first)])
 
-    done = run_naru(second, "drain")
-    assert (done.returncode, done.stdout.splitlines()[-1]) == (0, "safe to stop")
-    assert f"{label} is drained too, and {TOGETHER}" in done.stderr
+    assert naru(second, "drain", "--force").endswith(WHOLE_STOP)
     for node in first, second, third:
         [warning] = wait_until(lambda node=node: node.status()["warnings"], 30, "the warning")
         assert TOGETHER in warning and "(n1, " in warning and "(n2, " in warning

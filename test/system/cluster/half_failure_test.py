@@ -79,15 +79,6 @@ def test_a_refill_stores_a_broadcast_once(found, dial, tmp_path):
     assert sleepers.wake(restored.nodes[0]) == dict.fromkeys(sleepers.names, payload)
 
 
-def test_a_publish_that_cannot_fit_into_memory_is_refused(found, dial):
-    nodes = found(ReplicatedCluster(settings="max_format_version 2\nmemory_limit 1G")).nodes
-    await_settled(nodes)
-    sleepers = Sleepers(dial, nodes[0], (f"car{n}" for n in range(250)))
-    assert sleepers.publish(nodes[0], bytes(2 * MEGABYTE)) >= 0x80
-    assert sleepers.publish(nodes[0], b"small") == 0
-    assert sleepers.wake(nodes[1], ["car0"]) == {"car0": b"small"}
-
-
 def test_one_end_of_a_cut_link_steps_aside(servers, dial):
     with contextlib.closing(Lan(3)) as lan:
         servers.extend(lan.nodes)

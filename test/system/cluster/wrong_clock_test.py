@@ -92,8 +92,7 @@ def test_a_slow_clock_releases_no_expired_command_after_a_restore(pi, join, tmp_
     await_command(pi, "car", "short", "expired")
 
 
-def test_a_hold_outlives_a_restart_at_format_version_2(pi):
-    pi.settings += "\nmax_format_version 2"
+def test_a_hold_outlives_a_restart(pi):
     send_command(pi.start(), "car", "unlock")
     pi.kill9()
     pi.set_clock(-24 * HOUR)

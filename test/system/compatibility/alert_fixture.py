@@ -1,16 +1,11 @@
-"""Writes fixtures of format version 3 with an open alert and trip, tags, a last fix and an erasure.
-
-Run it as replicated_fixture.py is run.
-"""
+"""Writes and uses an open alert and trip, tags, a last fix and an erasure."""
 
 import contextlib
 
 from cluster_actions import naru
-from feature_fixture import write_archives
-from format_3_fixture import STEM, publish_report
+from format_3_fixture import publish_report
 from store_fixture import connect
 
-ALERT_STEM = STEM.with_name("format_3_alerts")
 DEPOT = {
     "type": "Polygon",
     "coordinates": [[[126, 36], [128, 36], [128, 38], [126, 38], [126, 36]]],
@@ -58,16 +53,12 @@ def use_alerts(node, is_restored=False):
     events = node.get(f"/v1/devices/car/events?from={alert['acknowledged_at'] + 1}")["events"]
     assert [(each["event"], each.get("reason")) for each in events] == [("cleared", None)]
     trips = sorted(node.get("/v1/devices/car/trips")["trips"], key=lambda each: each["started_at"])
-    # The trip of an archive has ended after 15 minutes of silence, except in behaviour 0.3.
+    # The trip of an archive has ended after 15 minutes of silence.
     is_archive = events[0]["at"] - alert["acknowledged_at"] > 900_000
     reason = "rolled_back" if is_restored else "silence"
     assert [(each["start"]["lat"], each["top_speed"], each["reason"]) for each in trips] == (
         [(37.999, 70, reason), (38.001, 40, "stopped")]
-        if is_restored or is_archive and node.status()["behaviour"] != "0.3"
+        if is_archive or is_restored
         else [(37.999, 70, "stopped")]
     )
     assert 660 < sum(each["distance_m"] for each in trips) < 670  # 0.006 degrees of latitude.
-
-
-if __name__ == "__main__":
-    write_archives(ALERT_STEM, 3, lambda node, _ca: write_alerts(node))

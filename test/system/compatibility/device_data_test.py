@@ -3,12 +3,18 @@
 import contextlib
 import json
 
-from chirpstack import emit
+from chirpstack import SECTIONS, emit
+from cluster_actions import await_format
 from command_devices import await_command
 from device_ca import DeviceCa, ask
-from device_fixture import ARCHIVE, EUI, SETTINGS, STREAMS
 from narud_server import Server, wait_until
-from release_files import extract
+from release_files import FORMATS_DIRECTORY, extract
+
+# Its folder `notes` has the certificates, the CA's key, which signs nothing else, and notes.json.
+ARCHIVE = FORMATS_DIRECTORY / "devices.tar.xz"
+SETTINGS = "chirpstack true\ndevice_retention 3650d\ncommand_retention 3650d"
+EUI = "0102030405060708"
+STREAMS = SECTIONS.replace("stream uplinks\n", "stream uplinks\nretention 3650d\n")
 
 
 def test_stored_certificates_and_lorawan_devices_open(tmp_path, join):
@@ -24,7 +30,8 @@ def test_stored_certificates_and_lorawan_devices_open(tmp_path, join):
                 (ca.home / f"{name}.crt", ca.home / f"{name}.key")
                 for name in ("car", "factory", "stolen")
             )
-            ca.expect_rejected(broker.start(), stolen)
+            await_format([broker.start()])
+            ca.expect_rejected(broker, stolen)
             assert ca.join(broker, car).publish("cars/other", "", 1).code == 0x87
             assert ask(ca.join(broker, claim), parameters={"vin": "1"})[1]["device"] == "car-1"
             assert ask(ca.join(broker, password=notes["token"]))[1]["device"] == "new"

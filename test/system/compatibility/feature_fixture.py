@@ -13,7 +13,6 @@ from device_ca import DeviceCa
 from feature_items import feature_settings
 from narud_server import STATE_RULE, Server
 from release_files import extract
-from released_cluster import await_released_cluster
 from replicated_cluster import await_settled
 from replicated_fixture import make_nodes, start_all
 from store_fixture import SECTIONS, pack
@@ -38,10 +37,10 @@ def stopped_nodes(kind, host, settings="", configure=lambda _nodes: None):
         yield nodes, ca
 
 
-def start(nodes, await_cluster=await_released_cluster):
+def start(nodes):
     start_all(nodes)
     if len(nodes) > 1:
-        await_cluster(nodes)
+        await_settled(nodes)
 
 
 def write_archives(stem, version, write, settings="", configure=lambda _nodes: None):
@@ -80,7 +79,7 @@ def start_from_backup(nodes, kind, backup):
 
 @contextlib.contextmanager
 def opened_archive(stem, kind, servers, settings="", configure=lambda _nodes: None):
-    """Runs the current build on an archive. Yields a node and the CA."""
+    """Runs the current build on an archive. Yields a node at the newest format, and the CA."""
     layout = kind.removesuffix("_backup")
     with stopped_nodes(layout, "127.0.0.1", settings, configure) as (nodes, ca):
         servers.extend(nodes)
@@ -95,5 +94,5 @@ def opened_archive(stem, kind, servers, settings="", configure=lambda _nodes: No
             for index, node in enumerate(nodes):
                 (ca.directory / str(index)).replace(node.data)
                 naru(node, "store", "check", "--data", node.data)
-            start(nodes, await_settled)
-        yield nodes[-1], ca
+            start(nodes)
+        yield await_format(nodes)[-1], ca

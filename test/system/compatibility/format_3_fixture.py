@@ -1,20 +1,14 @@
-"""Writes the fixtures of format version 3: a waiting guard, and a state that is unfit for guards.
-
-Run it as replicated_fixture.py is run.
-"""
+"""Writes and uses a waiting guard, and a state that is unfit for guards."""
 
 import contextlib
 import json
-import pathlib
 
 from command_devices import await_command, reply, send_command, take_commands
-from feature_fixture import write_archives
 from feature_items import GUARD
 from narud_server import wait_until
 from raw_mqtt import V5, keep, let_quiet
 from store_fixture import DAY, NEVER, PATIENCE_SECONDS, connect
 
-STEM = pathlib.Path(__file__).resolve().parent / "formats" / "format_3"
 WAITING_GUARD = {**GUARD, "max_age_s": 600, "wait": True}
 UNMERGEABLE = {"log": "x" * 40_000}  # Above the size limit of a state.
 
@@ -23,13 +17,8 @@ def publish_report(car, values):
     assert car.publish(f"vehicles/{car.client_id}/telemetry", json.dumps(values), 1).code == 0
 
 
-def await_format_3(node):
-    wait_until(lambda: node.status()["format_version"] >= 3, PATIENCE_SECONDS, "format version 3")
-
-
 def write_guards(node):
     """Both cars are offline, and the speed in their state is 0."""
-    await_format_3(node)
     for name, guard in (("waiting", WAITING_GUARD), ("unfit", GUARD)):
         with contextlib.closing(take_commands(connect(node, name))) as car:
             publish_report(car, {"speed": 0, "tyres": [2.5, None]})
@@ -53,7 +42,3 @@ def use_guards(node, join):
     publish_report(car, {"speed": 0})
     reply(car, car.take(PATIENCE_SECONDS), "succeeded")
     await_command(node, "waiting", "stop", "succeeded")
-
-
-if __name__ == "__main__":
-    write_archives(STEM, 3, lambda node, _ca: write_guards(node))

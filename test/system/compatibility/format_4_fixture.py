@@ -1,22 +1,17 @@
-"""Writes the fixtures of format version 4: senders, a guard with a duration, a token with a range
-of time, the times of derived values, definitions in rows of their own, and a trip with a gap.
-
-Run it as replicated_fixture.py is run.
-"""
+"""Writes and uses senders, a guard with a duration, a token with a range of time, the times of
+derived values, definitions in rows of their own, and a trip with a gap."""
 
 import contextlib
 import json
 
 from alert_fixture import change
 from command_devices import UNLOCK, await_command, send_command, take_commands
-from feature_fixture import write_archives
-from format_3_fixture import STEM, WAITING_GUARD, publish_report
+from format_3_fixture import WAITING_GUARD, publish_report
 from http_api import ApiClient, create_token
 from narud_server import let_pass, wait_until
 from raw_mqtt import V5, keep, let_quiet
 from store_fixture import DAY, NEVER, PATIENCE_SECONDS, connect
 
-FORMAT_4_STEM = STEM.with_name("format_4")
 TIMED_GUARD = {**WAITING_GUARD, "for_s": 1}
 RANGE = {"from": 1_700_000_000_000, "to": 4_000_000_000_000}
 SPEED = 77.125
@@ -92,7 +87,3 @@ def use_format_4(node, join, is_restored=False):
     let_pass(1.1)
     publish_report(car, {"speed": 0})
     assert json.loads(car.take(PATIENCE_SECONDS).payload)["id"] == "stop"
-
-
-if __name__ == "__main__":
-    write_archives(FORMAT_4_STEM, 4, lambda node, _ca: write_format_4(node))

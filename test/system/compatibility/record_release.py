@@ -6,7 +6,8 @@ Run it from the repository's root with narud, naru and naru-drill of that releas
         sh -c 'hostname fixture && python3 test/system/compatibility/record_release.py NAME FORMAT'
 
 RocksDB writes the host name into its table files, hence the neutral one. Build the release on the
-oldest supported Debian, because a newer RocksDB reads the files of an older one.
+oldest supported Debian, because a newer RocksDB reads the files of an older one. Then add
+NAME to SUPPORTED_RELEASES in release_files.py.
 """
 import argparse
 import contextlib

@@ -5,6 +5,9 @@ import tarfile
 
 RELEASES_DIRECTORY = pathlib.Path(__file__).resolve().parent / "releases"
 RELEASES = sorted(path.name for path in RELEASES_DIRECTORY.glob("*") if path.is_dir())
+# The releases whose programs must keep working. Of the others, only the data must still open.
+SUPPORTED_RELEASES = ["dba7724e"]
+FORMATS_DIRECTORY = RELEASES_DIRECTORY.with_name("formats")
 
 
 def read_text(release, name):

@@ -3,12 +3,17 @@ import contextlib
 import re
 
 import pytest
-from cluster_actions import naru
+from cluster_actions import await_format, naru
 from narud_server import wait_until
-from release_files import RELEASES, extract, read_contents, unpack
+from release_files import FORMATS_DIRECTORY, RELEASES, extract, read_contents, unpack
 from replicated_cluster import await_settled, await_leaders, await_upgradable, wipe
-from replicated_fixture import ARCHIVE, CARS, make_nodes, start_all
+from replicated_fixture import make_nodes, start_all
 from store_fixture import LARGE_PAYLOAD, PATIENCE_SECONDS, connect
+
+# Each car has two messages and two records. The third node was down when the second ones came, and
+# must get them from the logs of the others.
+ARCHIVE = FORMATS_DIRECTORY / "store_format_2.tar.xz"
+CARS = [f"car-{number}" for number in range(8)]
 
 
 @pytest.fixture
@@ -39,7 +44,7 @@ def test_a_replicated_cluster_opens_with_its_logs(own, tmp_path):
         (tmp_path / str(index)).replace(node.data)
         naru(node, "store", "check", "--data", node.data)
     start_all(nodes)
-    await_settled(nodes)
+    await_settled(await_format(nodes))
     for car in CARS:
         assert take_payloads(nodes[2], car, 2) == [b"first", b"second"]
     records = nodes[2].records("telemetry")

@@ -8,6 +8,7 @@ import json
 import subprocess
 
 import pytest
+from cluster_actions import LATEST_FORMAT, await_format
 from narud_server import Server, naru_binary, wait_until
 from raw_mqtt import V5, V311, Kind, ack_packet, publish_packet
 from release_files import RELEASES, read_contents, unpack
@@ -128,6 +129,11 @@ def test_store_check_passes_before_and_after_the_first_start(release, archive, s
         run_naru("store", "check", "--data", server.data)
         assert server.start().terminate() == 0
         run_naru("store", "check", "--data", server.data)
+
+
+def test_store_is_raised_to_the_newest_format(upgraded):
+    assert upgraded.status()["format_version"] == LATEST_FORMAT
+    assert upgraded.get("/v1/store")["format"] == LATEST_FORMAT
 
 
 def test_node_keeps_its_id(upgraded, contents):
@@ -272,6 +278,7 @@ def test_cluster_keeps_its_lanes_and_forwards_its_spool(release, contents, serve
             (first.directory / "archive" / str(index)).replace(node.data)
             run_naru("store", "check", "--data", node.data)
         start_cluster(nodes)
+        await_format(nodes)
         assert [own_number(node) for node in nodes] == recorded["numbers"]
         for node in nodes:
             assert node.get("/v1/nodes")["feature_level"] >= recorded["feature_level"]

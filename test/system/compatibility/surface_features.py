@@ -110,8 +110,6 @@ def observe_monitoring(observer, node):
 
 def observe_features(observer):
     with stopped_nodes("node", "127.0.0.1") as ([node], ca):
-        # 2269cbe4 cannot list devices with named shadows on several shards.
-        node.settings = node.settings.replace("shards 2", "shards 1")
         write_features(node.start(), ca)
         observe_campaigns(observer, node)
         observe_devices(observer, node)

@@ -9,10 +9,9 @@ from alert_fixture import DEFINITIONS, DEPOT
 from command_devices import send_command
 from feature_fixture import stopped_nodes
 from fleet_items import SINK, webhook, write_fleet
-from format_3_fixture import WAITING_GUARD, await_format_3, publish_report
+from format_3_fixture import WAITING_GUARD, publish_report
 from narud_server import wait_until
-from released_cluster import await_released_cluster
-from replicated_cluster import ReplicatedCluster
+from replicated_cluster import ReplicatedCluster, await_settled
 from store_fixture import PATIENCE_SECONDS, connect, own_number
 from surface_features import observe_all
 
@@ -144,7 +143,6 @@ def observe_fleet(observer):
 
 def observe_repair(observer, nodes):
     first, _, last = nodes
-    await_format_3(first)
     number = own_number(last)
     last.expected_to_run = False
     observe_all(
@@ -159,7 +157,7 @@ def observe_repair(observer, nodes):
 def observe_replication(observer):
     zones = [f"cluster_zone {zone}" for zone in "abc"]
     with contextlib.closing(ReplicatedCluster(3, "shards 1", "", zones)) as cluster:
-        await_released_cluster(cluster.start().nodes)
+        await_settled(cluster.start().nodes)
         observe_all(observer, cluster.nodes[0], "GET /v1/nodes", "GET /v1/lanes", "nodes", "lanes",
                     "POST /v1/cluster/upgrade", "cluster upgrade", "POST /v1/balance",
                     "clients balance")

@@ -12,6 +12,7 @@ import struct
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+from cluster_actions import LATEST_FORMAT
 from narud_cluster import free_ports
 from narud_server import Server, UnixConnection, naru_binary, narud_binary, wait_until
 from raw_mqtt import Client, Missing, Will
@@ -374,7 +375,7 @@ def observe_cluster(observer):
     with contextlib.ExitStack() as stack:
         ports = free_ports(4)
         first = launch_node(stack, ports[0])
-        alone = launch_node(stack, ports[1], settings="max_format_version 2")
+        alone = launch_node(stack, ports[1], settings=f"max_format_version {LATEST_FORMAT - 1}")
         observer.request(first, "GET /v1/health/ready")
         observer.naru(first, "health", case="not ready")
         observer.request(first, "POST /v1/cluster")

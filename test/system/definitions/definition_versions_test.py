@@ -22,11 +22,3 @@ def test_only_one_write_of_a_version_succeeds(broker, collection):
     assert broker.api("PUT", f"{path}?if_version=", body)[0] == 400
     assert broker.api("DELETE", path)[0] == 200
     assert broker.api("PUT", target, body)[0] == 409
-
-
-def test_a_condition_needs_format_version_4(start_broker):
-    status, answer = start_broker("max_format_version 3").api(
-        "PUT", "/v1/streams/new?if_version=0", {}
-    )
-    # The dashboard goes by the first word.
-    assert status == 409 and answer["error"].startswith("if_version ")

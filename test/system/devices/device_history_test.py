@@ -138,14 +138,12 @@ def drive_with_a_pause(client, car, count):
                           "x": 127} for n in range(count)])
 
 
-@pytest.mark.parametrize("behaviour, is_annotated, points",
-                         [("0.3", False, 1000), ("0.4", True, 1001), ("0.5", False, 1001)])
-def test_the_shape_of_a_track_file(behaviour, is_annotated, points, start_broker, join):
-    broker = start_broker(with_api(f"behaviour {behaviour}"), BROKER_SECTIONS)
+def test_the_shape_of_a_track_file(start_broker, join):
+    broker = start_broker(with_api(), BROKER_SECTIONS)
     drive_with_a_pause(join(broker), "car", 1001)
     api, path = client_of(broker, "viewer"), "/v1/devices/car/track?format="
-    assert len(api.get(path + "csv").body.splitlines()) == 1 + points
-    for given, is_on in ("", is_annotated), ("true", True), ("false", False):
+    assert len(api.get(path + "csv").body.splitlines()) == 1 + 1001
+    for given, is_on in ("", False), ("true", True), ("false", False):
         gpx = api.get(path + "gpx&points=2000" + (given and f"&segments={given}"))
         segments = ElementTree.fromstring(gpx.body).findall(".//{*}trkseg")
         assert [len(each) for each in segments] == ([1000, 1] if is_on else [1001])
@@ -211,14 +209,6 @@ def test_a_bad_parameter_is_named(broker, target):
     assert (status, answer["error"].split()[0]) == (400, target.split("?")[1].split("=")[0])
 
 
-def test_an_earlier_format_version_is_refused(start_broker):
-    held = start_broker("max_format_version 2")
-    routes = [f"devices/car/{route}" for route in ("history", "track", "events", "trips")]
-    for route in *routes, "streams/telemetry/records?to=1":
-        status, answer = held.api("GET", f"/v1/{route}")
-        assert status == 409 and "format version 3" in answer["error"]
-
-
 def check_end_time(node, client, cars):
     """The cursor of a read with `to` continues with exactly the later records."""
     start = node.get("/v1/streams/logs/records?from=latest")["cursor"]
@@ -272,8 +262,6 @@ def test_a_redrive_hides_no_record_and_a_very_late_upload_is_found(join):
 @pytest.mark.long
 def test_each_node_answers_also_after_a_failover(start_cluster, join):
     nodes = start_cluster("", BROKER_SECTIONS)
-    wait_until(lambda: all(node.api("GET", "/v1/streams/logs/records?to=1")[0] == 200
-                           for node in nodes), 30, "format version 3")
     cars = [names_on(node, "driven")[0] for node in nodes]
     check_end_time(nodes[1], join(nodes[1]), cars)
     drive(join(nodes[1]), cars[0])

@@ -57,13 +57,6 @@ def test_a_batch_is_merged_in_the_order_of_measurement(broker, car, length):
     assert drive_into_garage(broker, car, length) == position(broker, car)
 
 
-def test_a_batch_is_merged_while_the_format_is_held_back(start_broker, join):
-    held = start_broker("max_format_version 2", BROKER_SECTIONS)
-    client = take_commands(join(held))
-    drive_into_garage(held, client, 60)
-    assert "samples" not in reported(held, client)
-
-
 def test_the_last_fix_survives_a_failover(start_cluster, join):
     leader, *others = await_format(start_cluster("", BROKER_SECTIONS))
     client = take_commands(join(others[0], V5, *names_on(leader, "car")))

@@ -165,19 +165,6 @@ def test_a_page_tests_a_bounded_number_of_devices(start_broker):
     assert (first, last["id"]) == ([], "fleet39999")
 
 
-def test_an_earlier_format_version_is_refused(start_broker):
-    api = client_of(start_broker(with_api("max_format_version 2")))
-    for response in (
-            api.put("/v1/devices/a/tags", {"tags": {"a": "b"}}),
-            api.post("/v1/tags", b"device,a\nb,c\n"),
-            api.get("/v1/devices?tag=a=b"),
-            api.get("/v1/devices?where=speed=0"),
-            api.post("/v1/campaigns", {"command": {"name": "lock"}, "tags": {"a": "b"}}),
-            api.post("/v1/tokens", {"name": "a", "role": "commander", "commands": ["lock"]})):
-        assert "format version 3" in response.error(409)
-    assert api.get("/v1/devices").expect()["devices"] == []
-
-
 def test_tags_and_command_limits_hold_on_each_node_and_after_a_failover():
     with settled_cluster(True, with_api("shards 1")) as cluster:
         nodes = await_format(cluster.nodes)

@@ -9,6 +9,7 @@ import threading
 import pytest
 
 from raw_mqtt import V5
+from cluster_actions import LATEST_FORMAT
 from narud_server import naru_binary, wait_until
 
 PATIENCE = 60
@@ -199,7 +200,7 @@ def test_stat_tells_what_is_there(own_broker, join):
     assert families["session"]["rows"] >= 2
     assert families["journal"]["bytes"] > 0
     assert 1 <= told["journal"]["first"] <= told["journal"]["last"]
-    assert told["format"] == 5
+    assert told["format"] == LATEST_FORMAT
     assert told["starts"] == 1
 
 

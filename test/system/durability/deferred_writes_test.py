@@ -52,15 +52,14 @@ def commits(broker):
     return broker.status()["commits"]["commits"]
 
 
-@pytest.mark.parametrize("settings, defers", [("", True), ("behaviour 0.4", False)])
-def test_readers_see_each_report_before_it_is_synced(start_pi, join, settings, defers):
-    broker = start_pi(settings)
+def test_readers_see_each_report_before_it_is_synced(start_pi, join):
+    broker = start_pi()
     car = join(broker, V5, "car")
     before = commits(broker)
     for speed in range(REPORTS):
         send_speed(broker, car, speed)
         assert broker.get("/v1/devices/car/state")["reported"]["speed"] == speed
-    assert (commits(broker) - before < REPORTS / 2) == defers
+    assert commits(broker) - before < REPORTS / 2
     assert retained_speed(broker, join) == REPORTS - 1
 
 

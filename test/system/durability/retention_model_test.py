@@ -88,12 +88,10 @@ class Weeks:
         await_settled(self.nodes)
 
 
-@pytest.mark.parametrize("version", [3, 4])
-def test_weeks_of_one_node(version, start_broker, tmp_path):
-    node = start_broker(f"max_format_version {version}")
-    weeks = Weeks([node], version, tmp_path)
+@pytest.mark.parametrize("seed", [3, 4])
+def test_weeks_of_one_node(seed, start_broker, tmp_path):
+    weeks = Weeks([start_broker("", DEFAULT_SECTIONS)], seed, tmp_path)
     weeks.live([Weeks.restore_node, Weeks.check], 1)
-    node.settings = ""
     weeks.live([Weeks.lose_the_clock, Weeks.restore_node, Weeks.check], 3)
 
 

@@ -246,13 +246,6 @@ def test_each_leader_searches_its_lanes(start_cluster, join):
     check_first_rental_is_erased(nodes[2])
 
 
-def test_format_3_names_what_it_cannot_date(start_broker, join):
-    node = start_broker("max_format_version 3", TIMED_STATE)
-    left = left_names(erase(node, "car", *play_two_rentals(node, join)))
-    assert left["undated_records"] == ["alerts", "commands", "dead-letter"]
-    assert left["undated_results"] == ["return-0", "return-1"]
-
-
 def test_late_reports_without_a_state_rule_are_erased_or_named(start_broker, join):
     node = start_broker("", DEFAULT_SECTIONS)
     car, at = join(node), now() - 60_000

@@ -7,7 +7,7 @@ import time
 import pytest
 
 from cluster_actions import await_format, names_on
-from command_devices import await_command, send_command, take_commands
+from command_devices import take_commands
 from guarded_cars import publish, verdict
 from narud_server import STATE_RULE, wait_until
 from raw_mqtt import V5, Kind, keep, publish_packet
@@ -151,9 +151,8 @@ def test_a_resent_report_needs_a_time_of_its_own(broker, car, topic, payload, ex
     assert verdict(broker, car, "gear = 'P'") == "sent"
 
 
-@pytest.mark.parametrize("held_format", [3, 4])
-def test_a_delayed_report_needs_a_time_of_its_own(start_broker, join, held_format):
-    server = start_broker(f"max_format_version {held_format}", BROKER_SECTIONS)
+def test_a_delayed_report_needs_a_time_of_its_own(start_broker, join):
+    server = start_broker("", BROKER_SECTIONS)
     client = take_commands(join(server))
     publish(client, f"$delayed/1/{TELEMETRY}", {"speed": 0})
     publish(client, "$delayed/1/$state/CAR/update", {"reported": {"fuel": 9}})
@@ -209,31 +208,6 @@ def test_values_stay_unfit_after_a_crash(own_broker, join):
     spoil(join(own_broker, V5, "car"))
     own_broker.crash_and_restart()
     assert "not known" in verdict(own_broker, take_commands(join(own_broker, V5, "car")))
-
-
-def test_values_are_unfit_while_the_format_is_held_back(start_broker, join):
-    held = start_broker("max_format_version 2", STATE_RULE)
-    client = spoil(take_commands(join(held)))
-    assert "not known" in verdict(held, client)
-    publish(client, TELEMETRY, {"speed": 0})
-    assert verdict(held, client) == "sent"
-
-
-@pytest.mark.unreplicated
-def test_unfit_values_are_stored_when_the_format_rises(start_cluster, join):
-    def hold_back(made):
-        made[0].settings = "max_format_version 2"
-    holder, leader, _ = nodes = start_cluster("", STATE_RULE, prepare=hold_back)
-    (name,) = names_on(leader, "car")
-    spoil(join(leader, V5, name))
-    holder.settings = ""
-    holder.restart()
-    await_format(nodes)
-    send_command(leader, name, "after-a-tick", expires_s=1)
-    await_command(leader, name, "after-a-tick", "expired")
-    leader.crash_and_restart()
-    wait_until(lambda: leader.api("GET", "/v1/health/ready")[0] == 200, 30)
-    assert "not known" in verdict(leader, take_commands(join(leader, V5, name)))
 
 
 def test_values_stay_unfit_after_a_failover(start_cluster, join):

@@ -151,15 +151,6 @@ def test_a_guard_holds_after_reports_for_that_long(own_broker, join, restarts):
     assert next_id(car) == "stop"
 
 
-def test_a_guard_with_a_duration_needs_format_version_4(start_broker):
-    body = {**UNLOCK, "guard": {**PARKED, "for_s": 60}}
-    held = start_broker("max_format_version 3")
-    for path, request in (("/v1/devices/car/commands", body),
-                          ("/v1/campaigns", {"devices": ["car"], "command": body})):
-        status, answer = held.api("POST", path, request)
-        assert status == 409 and "for_s needs format version 4" in answer["error"]
-
-
 def test_the_limits_of_waiting(broker):
     def post(guard):
         status, answer = broker.api("POST", "/v1/devices/full/commands", {**UNLOCK, "guard": guard})

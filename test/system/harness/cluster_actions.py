@@ -55,20 +55,13 @@ def restore(node, backup):
     return node.start()
 
 
-LATEST_FORMAT = 5
+LATEST_FORMAT = 6
 
 
 def await_format(nodes, version=LATEST_FORMAT):
     """Waits until the format version has risen on these nodes, and returns them."""
     wait_until(lambda: all(node.status()["format_version"] == version for node in nodes), 60,
                "the format version")
-    return nodes
-
-
-def await_behaviour(nodes, name):
-    """Waits until the behaviour is in force on these nodes, and returns them."""
-    wait_until(lambda: all(node.status()["behaviour"] == name for node in nodes), 60,
-               f"behaviour {name}")
     return nodes
 
 

@@ -102,7 +102,7 @@ def test_a_topic_is_recreated_while_the_source_is_paused(kafka, new_inbox, count
 
 @pytest.mark.parametrize("offset", [0, 250, 300, 305])
 def test_an_offset_without_metadata_is_followed(kafka, unique, start_broker, offset):
-    """An operator's reset has none, and neither has the commit of an earlier release."""
+    """An operator's reset has none."""
     topic = kafka.create_topic(unique("reset"), 1)
     kafka.write(topic, [("a", number) for number in range(300)])
     wait_until(lambda: kafka.commit_offset(topic, topic, offset), 60, "the reset")

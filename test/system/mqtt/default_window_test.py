@@ -42,20 +42,9 @@ def test_an_mqtt_3_client_has_20_qos_2_messages_in_flight(broker, join, unique, 
     assert [int(each.payload) for each in received] == list(range(30))
 
 
-@pytest.mark.parametrize("clean", [True, False])
-def test_an_upgraded_broker_keeps_the_window_of_other_clients(start_broker, join, clean):
-    broker = start_broker("behaviour 0.4")
-    reader, writer = join(broker, V311, clean=clean, keep_alive=30), join(broker)
-    reader.subscribe("orders", 2)
-    for _ in range(30):
-        writer.publish("orders", bytes(10_000), 2)
-    in_flight(broker, reader, 30)
-
-
-@pytest.mark.parametrize("behaviour", ["0.4", "0.5"])
 @pytest.mark.parametrize("clean", ["true", "false"])
-def test_a_stalled_mosquitto_bridge_gets_every_qos_2_message(start_broker, join, behaviour, clean):
-    centre = start_broker(f"behaviour {behaviour}")
+def test_a_stalled_mosquitto_bridge_gets_every_qos_2_message(start_broker, join, clean):
+    centre = start_broker()
     bridge = (f"connection centre\naddress 127.0.0.1:{centre.port}\nremote_clientid site\n"
               f"cleansession {clean}\nnotifications false\ntopic down/# in 2")
     with contextlib.closing(Mosquitto(bridge)) as site:
@@ -91,7 +80,6 @@ def test_a_consumer_gets_a_whole_batch_before_it_acknowledges(broker, join, uniq
 @pytest.mark.parametrize("settings, window", [
     ("", 64),
     (f"max_inflight_messages {BATCH}", BATCH),
-    (f"max_inflight_messages {BATCH}\nbehaviour 0.4", 64),
 ])
 @pytest.mark.parametrize("clean", [True, False])
 def test_the_window_of_a_shared_subscription(start_broker, join, settings, window, clean):

@@ -14,22 +14,17 @@ message Car {
   string vin = 1; Door door = 2; Mode mode = 3;
   oneof report { Door boot = 4; Door bonnet = 5; }
 }"""
-PARKED_THEN_DRIVING = ["1a020801", "1a021050"]
 
 
-@pytest.mark.parametrize("behaviour, select, messages, state", [
-    ("0.4", "mode", PARKED_THEN_DRIVING, {"mode": {"kmh": 80}}),
-    ("0.4", "mode.parked, unwrap(mode) as value", PARKED_THEN_DRIVING, {"value": 80}),
-    ("0.4", "boot, bonnet", ["22020801", "2a00"],
-     {"boot": {"locked": True}, "bonnet": {"locked": False}}),
+@pytest.mark.parametrize("select, messages, state", [
     # The door has a field 2 that the schema lacks.
-    ("0.5", "door.locked", ["0a0141120408011007", "0a014112021008"], {"locked": False}),
-    ("0.5", "vin, door.locked", ["120408011007", "12021008"], {"vin": ""}),
+    ("door.locked", ["0a0141120408011007", "0a014112021008"], {"locked": False}),
+    ("vin, door.locked", ["120408011007", "12021008"], {"vin": ""}),
 ])
-def test_protobuf_leaves_no_old_value(behaviour, select, messages, state, start_broker, join,
+def test_protobuf_leaves_no_old_value(select, messages, state, start_broker, join,
                                       tmp_path) -> None:
     (tmp_path / "car.proto").write_text(SCHEMA)
-    broker = start_broker(f"behaviour {behaviour}",
+    broker = start_broker("",
                           f"rule p\nfrom p\npayload protobuf\nproto_file {tmp_path}/car.proto\n"
                           f"select {select}\nto $state\n")
     car = join(broker, client_id="a")

@@ -1,5 +1,4 @@
 """A rule gets its Protobuf schema from a file or through the API."""
-import base64
 
 import pytest
 
@@ -76,21 +75,6 @@ def test_wrong_schemas_are_refused(broker, tmp_path):
             ({"proto": CAR, "where": "a" * 17_000}, 413, "16 KiB")):
         got, answer = broker.api("PUT", "/v1/rules/r", {**RULE, **fields})
         assert got == status and text in answer["error"]
-
-
-def test_what_an_earlier_release_cannot_parse_needs_format_version_3(start_broker):
-    broker, plain = start_broker("max_format_version 2"), {"from": "t", "to": "$state"}
-    for fields in (
-            {**RULE, "proto": CAR}, {"compression": "none"}, {"time_zone": "UTC"},
-            {**RULE, "proto_descriptor_set": base64.b64encode(CAR_SET).decode()},
-            {"position": "a, b"}, {"split": "a"}, {"where": "bits (a, 1) = 1"},
-            {"name": "r", "time": "coalesce(a, b).at"},
-            {"select": ["a", "b[-1] as b"]}, {"select": "payload as ${topic[0]}"},
-            {"key": "car's-${topic[-1]}"}):
-        status, answer = broker.api("PUT", "/v1/rules/r", {**plain, **fields})
-        assert status == 409 and "needs format version 3" in answer["error"], fields
-    old = {"where": "bits[0] = 'split(a)[-1]'", "key": "[a]${topic[0]}[b]", "position": None}
-    assert broker.api("PUT", "/v1/rules/r", {**plain, **old})[0] == 201
 
 
 @pytest.mark.long

@@ -2,8 +2,6 @@
 
 import json
 
-import pytest
-
 from kafka_checks import await_drained
 from sink_destinations import STREAM, dead_letters, sections
 
@@ -41,16 +39,14 @@ def test_a_record_without_a_value_becomes_a_dead_letter(scripted, start_broker, 
     assert request.headers["Content-Type"] == "text/plain; charset=utf-8"
 
 
-def define(scripted, start_broker, settings):
-    """Returns a function that defines a sink with a template, and returns the response."""
+def test_only_a_valid_template_can_be_defined(scripted, start_broker):
     server = scripted()
-    broker = start_broker(f"api_sink_host 127.0.0.1:{server.port}\n{settings}", STREAM)
+    broker = start_broker(f"api_sink_host 127.0.0.1:{server.port}", STREAM)
     sink = {"kind": "http", "from": "reports", "url": server.url}
-    return lambda text: broker.api("PUT", "/v1/sinks/main", {**sink, "body_template": text})
 
+    def put(template):
+        return broker.api("PUT", "/v1/sinks/main", {**sink, "body_template": template})
 
-def test_a_wrong_template_is_refused(scripted, start_broker):
-    put = define(scripted, start_broker, "")
     for template, words in [
         ('{"a": ${note}', "not valid JSON"),
         ("{${note}: 1}", "not valid JSON"),
@@ -61,9 +57,4 @@ def test_a_wrong_template_is_refused(scripted, start_broker):
     ]:
         status, answer = put(template)
         assert status == 400 and "body_template" in answer["error"] and words in answer["error"]
-
-
-@pytest.mark.parametrize(("version", "status"), [(4, 409), (5, 201)])
-def test_a_defined_template_needs_format_version_5(scripted, start_broker, version, status):
-    put = define(scripted, start_broker, f"max_format_version {version}")
-    assert put("${note}")[0] == status
+    assert put("${note}")[0] == 201

@@ -126,8 +126,6 @@ def test_what_the_file_does_not_grant_is_refused(start_broker, scripted, tmp_pat
     assert "redirects are not followed" in check_sink(broker)[1]
     assert other.connections == []
     assert start_broker("", STREAM).api("PUT", PATH, hook)[0] == 403
-    held = start_broker(grant(own.port) + "max_format_version 2", STREAM)
-    assert "format version 3" in held.api("PUT", PATH, hook)[1]["error"]
 
 
 def test_a_host_with_a_cafile_gets_a_secret_url_only_over_tls(start_broker, scripted, tmp_path):

@@ -77,8 +77,6 @@ def start_nodes(start_broker, servers):
             cluster = stack.enter_context(contextlib.closing(ReplicatedCluster(sections=text)))
             servers.extend(cluster.nodes)
             await_settled(cluster.start().nodes)
-            probe = "POST", "/v1/sinks/main/rewind?to=0&dry_run=true"
-            wait_until(lambda: cluster.nodes[-1].api(*probe)[0] == 200, 30, "format version 3")
             return cluster.nodes
 
         yield start
@@ -337,16 +335,6 @@ def test_a_table_in_place_of_a_webhook_gets_all_parts(destination, start_broker,
     assert sorted(table.arrived()) == [("a", 1), ("a", 2)]
 
 
-def test_format_version_3_redrives_all_parts(destination, start_broker, join) -> None:
-    target = destination("http")
-    broker = start_broker("max_format_version 3", split_sections(target))
-    with reject_parts(target, 1):
-        join(broker).publish("report/a", '{"n": [1, 2]}', 1)
-        await_drained(broker)
-    assert redrive(broker) == (1, 0)
-    assert [n for _, n in target.arrived()] == [2, 1, 2]
-
-
 def test_a_rewind_sends_a_redriven_record_once(destination, start_broker, join):
     target, devices = destination("http"), Devices(join, "a")
     broker = start_broker("", target.sections())
@@ -403,14 +391,3 @@ def test_the_dead_letter_of_a_removed_sink_waits_for_it(destination, start_broke
         broker.start()
         assert redrive(broker) == outcome
     assert target.arrived() == [("a", 0)]
-
-
-def test_format_version_2_stores_nothing_new(destination, start_broker, join):
-    target = destination("http")
-    broker = start_broker("max_format_version 2", target.sections())
-    with target.scripted(lambda request: Response(422)):
-        Devices(join, "a").send(broker, 1)
-        await_drained(broker)
-    assert broker.api("POST", "/v1/sinks/main/rewind?to=0")[0] == 409
-    assert redrive(broker) == (1, 0)
-    assert len(broker.records("reports")) == 2

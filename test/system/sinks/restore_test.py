@@ -47,11 +47,10 @@ def test_a_newer_backup_after_an_older_one_is_delivered(kind: str, destination, 
 
 
 @pytest.mark.parametrize("kind", MARKS_EACH_RUN)
-@pytest.mark.parametrize("version", [3, 4])
-def test_a_mark_after_a_gap_prevents_a_repeat(kind: str, version: int, destination, start_broker,
-                                              join, tmp_path) -> None:
+def test_a_mark_after_a_gap_prevents_a_repeat(kind: str, destination, start_broker, join,
+                                              tmp_path) -> None:
     target = destination(kind)
-    broker = start_broker(f"max_format_version {version}", target.sections())
+    broker = start_broker("", target.sections())
     pause(broker)
     send(join(broker), "a", [0])
     naru(broker, "store", "backup", tmp_path / "first")
@@ -60,9 +59,9 @@ def test_a_mark_after_a_gap_prevents_a_repeat(kind: str, version: int, destinati
     naru(broker, "store", "backup", tmp_path / "second")
     deliver(broker)
     broker.kill9()
-    upgraded = restore(start_broker("", target.sections()), tmp_path / "second")
-    send(join(upgraded), "a", [2])
-    deliver(upgraded)
+    restored = restore(start_broker("", target.sections()), tmp_path / "second")
+    send(join(restored), "a", [2])
+    deliver(restored)
     assert sorted(target.arrived()) == [("a", number) for number in range(3)]
 
 

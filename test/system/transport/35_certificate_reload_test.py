@@ -67,7 +67,7 @@ def reload(broker):
 
 
 def test_a_new_certificate_is_shown_to_who_comes_after_it(start_broker, place):
-    broker = start_broker("behaviour 0.4\n" + place.listener())
+    broker = start_broker(place.listener())
     early = place.dial(broker, place.car)
     early.connect("early")
     first = serial_of(early)
@@ -75,8 +75,6 @@ def test_a_new_certificate_is_shown_to_who_comes_after_it(start_broker, place):
     for name, made in zip(place.broker, fresh):
         with open(name, "w") as file, open(made) as source:
             file.write(source.read())
-    again = place.dial(broker, place.car)
-    assert serial_of(again) == first, "nothing was read again yet"
     assert reload(broker) == []
     late = place.dial(broker, place.car)
     late.connect("late")
@@ -86,16 +84,16 @@ def test_a_new_certificate_is_shown_to_who_comes_after_it(start_broker, place):
 
 @pytest.mark.parametrize("version", [V311, V5], ids=["v311", "v5"])
 def test_who_is_revoked_is_ended_and_stays_out(start_broker, place, version):
-    broker = start_broker("behaviour 0.4\n" + place.listener())
+    broker = start_broker(place.listener())
     kept = place.dial(broker, place.car, version)
     kept.connect("car1")
     lost = [place.dial(broker, place.lost, version) for _ in range(5)]
     for number, client in enumerate(lost):  # On several shards.
         client.connect(f"lost{number}")
     silent = place.dial(broker, place.lost, version)  # Has not said CONNECT.
+    lost[0].ping()
     place.authority.revoke(place.lost[0])
     place.authority.revocations()
-    lost[0].ping()
     assert reload(broker) == []
     for client in lost:
         client.expect_refusal(ADMINISTRATIVE_ACTION)

@@ -84,13 +84,8 @@ class Car:
 
 
 @pytest.fixture
-def behaviour():
-    return "0.5"
-
-
-@pytest.fixture
-def car(start_broker, join, behaviour):
-    node = start_broker(with_api(f"behaviour {behaviour}"), SECTIONS)
+def car(start_broker, join):
+    node = start_broker(with_api(), SECTIONS)
     car = Car(node, join(node))
     car.define("trips/drive", DRIVE)
     return car
@@ -250,14 +245,13 @@ def test_an_older_sample_does_not_undo_a_change_of_tags(car):
 
 
 @pytest.mark.parametrize("trip", [DRIVE, BY_ODOMETER], ids=["fixes", "odometer"])
-@pytest.mark.parametrize("behaviour", ["0.4", "0.5"])
-def test_a_buffer_repeats_no_way_of_the_next_trip(car, trip, behaviour):
+def test_a_buffer_repeats_no_way_of_the_next_trip(car, trip):
     car.define("trips/drive", trip)
     car.send(car.park(3))
     late = car.go(20) + car.park(35)
     car.upload(without(car.park(1, **NO_FIX), "odo") + car.go(10) + car.park(35) + late)
     car.expect_trips(4500)
-    assert car.has_left_out() == (trip is DRIVE or behaviour == "0.4")
+    assert car.has_left_out() == (trip is DRIVE)
 
 
 def test_a_late_round_trip_counts_after_the_next_trip(car):
@@ -404,8 +398,7 @@ def faults_of_trips(answer, samples):
 
 @pytest.mark.parametrize("trip", [DRIVE, BY_ODOMETER], ids=["fixes", "odometer"])
 @pytest.mark.parametrize("seeds", [15, pytest.param(150, marks=pytest.mark.long)])
-@pytest.mark.parametrize("behaviour", ["0.4", "0.5"])
-def test_each_metre_of_a_seeded_drive_counts_once_or_is_left_out(car, trip, seeds, behaviour):
+def test_each_metre_of_a_seeded_drive_counts_once_or_is_left_out(car, trip, seeds):
     car.define("trips/drive", {**trip, "for": "1m"})
     wrong = []
     for seed in range(seeds):
@@ -414,7 +407,7 @@ def test_each_metre_of_a_seeded_drive_counts_once_or_is_left_out(car, trip, seed
         car.send(car.park(8))
         answer = car.node.get(f"/v1/devices/{car.name}/trips")
         wrong += [(seed, fault) for fault in faults_of_trips(answer, samples)]
-    if trip is BY_ODOMETER and behaviour == "0.5":  # Its `left_out` is only about the metres.
+    if trip is BY_ODOMETER:  # Its `left_out` is only about the metres.
         wrong = [(seed, fault) for seed, fault in wrong if "metres" in fault or "overlap" in fault]
     assert not wrong
 

@@ -191,15 +191,12 @@ def in_batches(samples):
         yield {"type": "batch", "samples": values}
 
 
-@pytest.mark.parametrize(("behaviour", "has_left_out"), [("0.4", True), ("0.5", False)])
-def test_a_way_that_the_odometer_has_counted_is_not_left_out(
-    start_broker, join, behaviour, has_left_out
-):
-    node = start_broker(with_api(f"behaviour {behaviour}"), BATCHES)
+def test_a_way_that_the_odometer_has_counted_is_not_left_out(start_broker, join):
+    node = start_broker(with_api(), BATCHES)
     car = Car(node, join(node))
     car.send(in_batches(car.go(6, 0) + car.go(60) + car.go(48, 0)))
     trips = car.ask("trips")
     assert [trip["distance_m"] for trip in trips["trips"]] == [6000]
-    assert ("left_out" in trips) == has_left_out
+    assert "left_out" not in trips
     assert "left_out" in car.ask("events")
     assert summary(car.ask(more=f"&to={car.now}")) == ("complete", 6000, "odometer")

@@ -65,10 +65,3 @@ def test_a_rule_cannot_ask_about_the_device(broker, where):
     rule = {"from": "a/+", "where": where, "to": "telemetry"}
     status, answer = broker.api("PUT", "/v1/rules/fenced", rule)
     assert status == 400 and "only in conditions on a device's state" in answer["error"]
-
-
-def test_such_a_guard_needs_format_version_3(start_broker):
-    command = {"name": "lock", "guard": {"condition": "in_zone('depot')"}}
-    status, answer = start_broker("max_format_version 2").api("POST", "/v1/devices/a/commands",
-                                                              command)
-    assert status == 409 and "in_zone() or tag() needs format version 3" in answer["error"]

@@ -1,5 +1,5 @@
-"""An unchanged alert or trip keeps its meaning in each behaviour, and late events mislead no
-consumer of the stream."""
+"""What null values, changed tags and edits mean for alerts and trips, and that late events mislead
+no consumer of the stream."""
 
 import json
 import os
@@ -10,7 +10,7 @@ import time
 import pytest
 
 from cluster_actions import naru
-from narud_server import DEFAULT_SECTIONS, STATE_RULE, naru_binary, wait_until
+from narud_server import DEFAULT_SECTIONS, STATE_RULE, naru_binary
 
 SECTIONS = f"""{DEFAULT_SECTIONS}
 {STATE_RULE}time ts
@@ -31,7 +31,6 @@ time ts
 to $state
 key ${{topic[1]}}
 """
-each_behaviour = pytest.mark.parametrize("behaviour", ["0.3", "0.4", "0.5"])
 
 
 class Site:
@@ -44,14 +43,6 @@ class Site:
         status, answer = self.node.api(method, f"/v1/{path}", body)
         assert status < 300, answer
         return answer
-
-    def switch(self, behaviour):
-        self.node.config_file.write_text(
-            self.node.config_file.read_text().replace(self.node.settings, f"behaviour {behaviour}")
-        )
-        self.node.settings = f"behaviour {behaviour}"
-        naru(self.node, "config", "reload")
-        wait_until(lambda: self.node.status()["behaviour"] == behaviour, what="the behaviour")
 
     def report(self, minute, topic="vehicles/car/telemetry", **values):
         values["ts"] = self.begin + 60 * minute
@@ -79,17 +70,12 @@ class Site:
 
 
 @pytest.fixture
-def start_site(start_broker, join):
-    def start(behaviour=None):
-        node = start_broker(f"behaviour {behaviour}" if behaviour else "", SECTIONS)
-        return Site(node, join(node))
-
-    return start
+def site(start_broker, join):
+    node = start_broker("", SECTIONS)
+    return Site(node, join(node))
 
 
-@each_behaviour
-def test_a_reported_null_is_a_value_for_alerts_only_in_0_4(start_site, behaviour):
-    site = start_site(behaviour)
+def test_a_reported_null_is_no_value_for_alerts(site):
     conditions = {
         "ajar": "door != 'shut'",
         "gear": "shift in ('D', 'R')",
@@ -101,24 +87,20 @@ def test_a_reported_null_is_a_value_for_alerts_only_in_0_4(start_site, behaviour
     site.report(0, door="shut", shift="D", alarm="sos")
     assert site.open_alerts() == ["gear", "sos"]
     site.report(1, door=None, shift=None)
-    assert site.open_alerts() == ["ajar" if behaviour == "0.4" else "gear", "no-sensor"]
+    assert site.open_alerts() == ["gear", "no-sensor"]
     for name, when in conditions.items():
         trial = site.change("POST", "alert-trials", {"alert": {"name": name, "when": when}})
         assert trial["events"] == [each for each in site.listed("events") if each["alert"] == name]
 
 
-@each_behaviour
-def test_time_with_a_null_condition_counts_towards_for_only_in_0_3(start_site, behaviour):
-    site = start_site(behaviour)
+def test_time_with_a_null_condition_does_not_count_towards_for(site):
     site.change("PUT", "alerts/warm", {"when": "celsius > 8", "for": "10m"})
     for minute, celsius in (0, 12), (1, "unknown"), (30, 12), (31, 4):
         site.report(minute, celsius=celsius)
-    events = [each["event"] for each in site.listed("events")]
-    assert events == (["raised", "cleared"] if behaviour == "0.3" else [])
+    assert site.listed("events") == []
 
 
-def test_a_field_that_becomes_transient_counts_for_an_unchanged_alert(start_site):
-    site = start_site()
+def test_a_field_that_becomes_transient_counts_for_an_unchanged_alert(site):
     site.change("PUT", "alerts/crash", {"when": "event.kind = 'crash'"})
     rule = {"from": "box/+", "to": "$state", "key": "${topic[1]}"}
     site.change("PUT", "rules/box", rule)
@@ -130,32 +112,26 @@ def test_a_field_that_becomes_transient_counts_for_an_unchanged_alert(start_site
     assert site.open_alerts() == []
 
 
-@each_behaviour
 @pytest.mark.parametrize("topic", ["tracker/car", "batch/car"])
-def test_a_null_from_if_keeps_the_old_value_in_0_3(start_site, behaviour, topic):
-    site = start_site(behaviour)
+def test_a_null_from_if_removes_the_old_value(site, topic):
     site.change("PUT", "alerts/moves", {"when": "speed != 0"})
     site.report(0, topic, satellites=9, speed=0)
     site.report(1, topic, satellites=0, speed=0)
     reported = site.node.get("/v1/devices/car/state")["reported"]
-    assert reported.get("speed") == (0 if behaviour == "0.3" else None)
-    assert site.open_alerts() == (["moves"] if behaviour == "0.4" else [])
+    assert reported.get("speed") is None
+    assert site.open_alerts() == []
 
 
-@each_behaviour
-def test_a_parked_car_that_sends_null_ends_its_trip_from_0_4_on(start_site, behaviour):
-    site = start_site(behaviour)
+def test_a_parked_car_that_sends_null_ends_its_trip(site):
     site.change("PUT", "trips/gear", {"begin": "shift = 'D'"})
     site.change("PUT", "trips/speed", {"begin": "speed > 5", "for": "2m"})
     site.report(0, shift="D", speed=30, lat=50, lon=8)
     for minute in range(1, 6):
         site.report(minute, shift=None, speed=None, lat=50, lon=8)
-    assert site.minutes_of_trips() == ({} if behaviour == "0.3" else {"gear": 1, "speed": 1})
+    assert site.minutes_of_trips() == {"gear": 1, "speed": 1}
 
 
-@each_behaviour
-def test_the_default_of_silent(start_site, behaviour):
-    site = start_site(behaviour)
+def test_the_default_of_silent(site):
     by_speed = {
         "plain": {"begin": "speed > 5"},
         "nested": {"begin": "can.VehicleSpeed > 5"},
@@ -171,22 +147,10 @@ def test_the_default_of_silent(start_site, behaviour):
         site.change("PUT", f"trips/{name}", options)
     for minute, speed in (0, 30), (40, 0):
         site.report(minute, ignition=speed > 0, speed=speed, vel=speed, can={"VehicleSpeed": speed})
-    cut = {"0.3": [], "0.4": [*by_speed, "ignition"], "0.5": [*by_speed]}[behaviour]
-    assert site.minutes_of_trips() == dict.fromkeys(trips, 40) | dict.fromkeys([*cut, "always"], 0)
+    cut = [*by_speed, "always"]
+    assert site.minutes_of_trips() == dict.fromkeys(trips, 40) | dict.fromkeys(cut, 0)
     listed = site.node.get("/v1/trips")["trips"]
     assert {each["name"] for each in listed if "silent" in each} == set(explicit)
-
-
-def test_a_change_of_behaviour_keeps_open_trips_and_applies_to_them(start_site):
-    site = start_site("0.3")
-    site.change("PUT", "trips/drive", {"begin": "speed > 5"})
-    site.report(0, "tracker/car", satellites=9, speed=30)
-    site.report(20, "tracker/car", satellites=9, speed=30)
-    site.switch("0.5")
-    assert site.minutes_of_trips() == {}
-    site.report(60, "tracker/car", satellites=0, speed=0)
-    assert site.minutes_of_trips() == {"drive": 20}
-    assert "speed" not in site.node.get("/v1/devices/car/state")["reported"]
 
 
 def on_terminal(node, *words):
@@ -198,13 +162,10 @@ def on_terminal(node, *words):
         return terminal.read1(65536).decode()
 
 
-@each_behaviour
-def test_an_unknown_distance_is_null_only_in_0_4(start_site, behaviour):
-    site, unknown = start_site(behaviour), None if behaviour == "0.4" else 0
-
+def test_an_unknown_distance_is_0(site):
     def check_cell(*words):
         assert on_terminal(site.node, *words).splitlines()[1].split()[3] == "-"
-        assert naru(site.node, *words).split("\t")[3] == ("-" if unknown is None else "0")
+        assert naru(site.node, *words).split("\t")[3] == "0"
 
     site.change("PUT", "trips/drive", {"begin": "speed > 5"})
     site.report(0, speed=30)
@@ -213,50 +174,34 @@ def test_an_unknown_distance_is_null_only_in_0_4(start_site, behaviour):
     shown.append(site.change("POST", "devices/car/trips/drive/end"))
     shown += site.listed("trips") + site.stream("trips")
     distances = [(each["distance_m"], each["distance_source"]) for each in shown]
-    assert distances == [(unknown, None)] * 4
+    assert distances == [(0, None)] * 4
     check_cell("devices", "trips", "car")
 
 
-def test_a_stored_null_distance_is_listed_as_0(start_site):
-    site = start_site("0.4")
-    site.change("PUT", "trips/drive", {"begin": "speed > 5"})
-    site.report(0, speed=30)
-    site.report(1, speed=0)
-    site.switch("0.5")
-    assert [each["distance_m"] for each in site.stream("trips") + site.listed("trips")] == [None, 0]
-
-
-@each_behaviour
-def test_a_changed_tag_counts_from_the_next_report_in_0_3(start_site, behaviour):
-    site = start_site(behaviour)
+def test_a_changed_tag_counts_at_once(site):
     site.change("PUT", "alerts/unlocked", {"when": "not locked and tag('status') = 'parked'"})
     site.change("PATCH", "devices/car/tags", {"tags": {"status": "rented"}})
     site.report(0, locked=False)
     site.change("PATCH", "devices/car/tags", {"tags": {"status": "parked"}})
-    assert site.open_alerts() == ([] if behaviour == "0.3" else ["unlocked"])
+    assert site.open_alerts() == ["unlocked"]
     site.report(1, locked=False)
     assert site.open_alerts() == ["unlocked"]
 
 
-@each_behaviour
-def test_an_edit_clears_an_alert_whose_condition_is_null_in_0_3(start_site, behaviour):
-    site = start_site(behaviour)
+def test_an_edit_keeps_an_alert_whose_condition_is_null(site):
     for name in "edited", "kept":
         site.change("PUT", f"alerts/{name}", {"when": "fuel < 20"})
     site.report(0, fuel=10)
     site.change("PUT", "alerts/edited", {"when": "battery < 20"})
     site.change("PUT", "alerts/kept", {"when": "fuel < 15"})
     site.report(1, fuel=10)
-    assert site.open_alerts() == (["kept"] if behaviour == "0.3" else ["edited", "kept"])
+    assert site.open_alerts() == ["edited", "kept"]
 
 
-@each_behaviour
 @pytest.mark.parametrize("was_low", [False, True], ids=["was-clear", "was-open"])
 @pytest.mark.parametrize("is_low", [False, True], ids=["is-clear", "is-open"])
-def test_the_last_event_in_the_stream_is_the_present_state(
-    start_site, join, behaviour, was_low, is_low
-):
-    site, fuel = start_site(behaviour), {True: 10, False: 90}
+def test_the_last_event_in_the_stream_is_the_present_state(site, join, was_low, is_low):
+    fuel = {True: 10, False: 90}
     site.change("PUT", "alerts/low", {"when": "fuel < 20"})
     listener = join(site.node)
     listener.subscribe("$events/alerts/#", 1)
@@ -284,9 +229,7 @@ def test_the_last_event_in_the_stream_is_the_present_state(
     assert published == [*live, site.stream("alerts")[-1]]
 
 
-@each_behaviour
-def test_only_a_null_that_is_a_value_ends_a_late_alarm(start_site, behaviour):
-    site = start_site(behaviour)
+def test_only_a_null_that_is_a_value_ends_a_late_alarm(site):
     site.change("PUT", "alerts/door", {"when": "door = 'open'"})
     site.change("PUT", "alerts/sos", {"when": "alarm = 'sos'"})
     for minute in range(4):
@@ -294,5 +237,5 @@ def test_only_a_null_that_is_a_value_ends_a_late_alarm(start_site, behaviour):
     site.report(2.5, door="open", alarm="sos")
     site.run_late_samples()
     raised = [each["alert"] for each in site.listed("events") if each["event"] == "raised"]
-    assert sorted(raised) == (["door", "sos"] if behaviour == "0.4" else ["sos"])
+    assert sorted(raised) == ["sos"]
     assert site.open_alerts() == []
