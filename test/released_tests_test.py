@@ -9,9 +9,10 @@ sys.path.insert(0, str(pathlib.Path(__file__).parent / "runner"))
 import released_tests  # noqa: E402
 
 EXCUSES = """
-wording: a message has changed
-  0.3.0,0.4.0 a_test.py::test_all
-  0.4.0       a_test.py::test_one[x y]
+unpromised: the text of a message
+  0.5.0 a_test.py::test_all
+changelog: Add `--yes`
+  0.5.0 a_test.py::test_one[x y]
 """
 TESTS = """
 import pytest
@@ -34,7 +35,7 @@ EXPECTED = {"a_test.py::test_all[1]": "failed", "a_test.py::test_all[2]": "faile
 
 
 def faults_of(outcomes, is_whole=True):
-    excuses = [each for each in released_tests.parse_excuses(EXCUSES) if each.release == "0.4.0"]
+    excuses = released_tests.parse_excuses(EXCUSES)
     return list(released_tests.find_faults(outcomes, excuses, is_whole))
 
 
@@ -58,8 +59,8 @@ def test_an_excuse_without_a_test_is_a_fault_of_a_whole_run():
     assert faults_of(outcomes, is_whole=False) == []
 
 
-@pytest.mark.parametrize("text", ["  0.4.0 a_test.py::test_a", "flaky: sometimes", "wording:",
-                                  "wording: changed\n  0.9.0 a_test.py::test_a"])
+@pytest.mark.parametrize("text", ["  0.5.0 a_test.py::test_a", "flaky: sometimes", "changelog:",
+                                  "unpromised: a text\n  0.9.0 a_test.py::test_a"])
 def test_an_excuse_needs_a_known_reason_and_release(text):
     with pytest.raises(ValueError, match="expected a reason or a test"):
         released_tests.parse_excuses(text)
@@ -68,6 +69,20 @@ def test_an_excuse_needs_a_known_reason_and_release(text):
 def test_the_projects_list_has_each_test_once():
     excuses = released_tests.parse_excuses(released_tests.EXCUSED_PATH.read_text())
     assert len({(each.release, each.test) for each in excuses}) == len(excuses)
+
+
+@pytest.mark.parametrize(("changelog", "missing"), [
+    ("## 0.6.0\nAdd `--yes` to scripts.\n## 0.5.0\n", set()),
+    ("## 0.6.0\n## 0.5.0\nAdd `--yes` to scripts.\n", {"Add `--yes`"})])
+def test_a_step_counts_only_after_the_release(changelog, missing):
+    excuses = released_tests.parse_excuses(EXCUSES)
+    assert released_tests.find_missing_steps(excuses, changelog) == missing
+
+
+def test_the_changelog_has_each_step_of_the_projects_list():
+    excuses = released_tests.parse_excuses(released_tests.EXCUSED_PATH.read_text())
+    changelog = (released_tests.ROOT / "deploy" / "CHANGELOG.md").read_text()
+    assert released_tests.find_missing_steps(excuses, changelog) == set()
 
 
 def test_the_outcomes_of_a_real_report_are_read(tmp_path):

@@ -1,11 +1,11 @@
 #!/usr/bin/python3
-"""Run the system tests of earlier releases, unchanged, against the programs in build/release.
+"""Run the system tests of supported releases, unchanged, against the programs in build/release.
 
-    test/runner/released_tests.py [--workers N] [--release 0.4.0]... [PATH...]
+    test/runner/released_tests.py [--workers N] [--release 0.5.0]... [PATH...]
 
-Each release's tests come from git history, and run with that release's `behaviour`. A test may fail
-only if excused_tests.txt lists it, and a listed test must fail. With paths, such as
-test/system/mqtt, only those tests run and are judged. The last line is "N passed, M failed".
+Each release's tests come from git history. A test may fail only if excused_tests.txt lists it,
+and a listed test must fail. With paths, such as test/system/mqtt, only those tests run and are
+judged. The last line is "N passed, M failed".
 """
 
 import argparse
@@ -22,26 +22,19 @@ from xml.etree import ElementTree
 
 ROOT = Path(__file__).resolve().parents[2]
 EXCUSED_PATH = Path(__file__).with_name("excused_tests.txt")
-COMMITS = {"0.3.0": "2790be1f", "0.4.0": "a3f06db6"}
-REASONS = ("corrected", "wording", "internals")
+COMMITS = {"0.5.0": "dba7724e"}
+REASONS = ("changelog", "unpromised")
 
 # These build or test the release's own files instead of today's programs, drive the pages of the
 # dashboard, which no program relies on, or have long groups of their own.
-LEFT_OUT = ("deploy", "containers", "dashboard", "whole_fleet", "cluster/66_faults_test.py",
-            "cluster/replicated_faults_test.py", "compatibility/rolling_upgrade_test.py")
+LEFT_OUT = ("deploy", "containers", "archive", "demo", "guide_site", "dashboard", "whole_fleet",
+            "cluster/66_faults_test.py", "cluster/replicated_faults_test.py",
+            "compatibility/rolling_upgrade_test.py")
 KAFKA = "test/system/kafka"
 HARNESS = "test/system/harness/cluster_actions.py"
 # The only edits of a release's files: the file, a pattern that occurs once, and its replacement.
-# Its helpers wait until the format version has risen to the newest one that they know. And one test
-# expects each route of today to keep its answer, but a distance grows with the clock.
-EDITS = {
-    "0.3.0": [(HARNESS, r"(def await_format\(nodes, version=)\d+", r"\g<1>{newest}"),
-              ("test/system/compatibility/format_3_fixture.py", r'(\["format_version"] == )\d+',
-               r"\g<1>{newest}")],
-    "0.4.0": [(HARNESS, r"(LATEST_FORMAT = )\d+", r"\g<1>{newest}"),
-              ("test/system/cluster/whole_answers_test.py", r"\|clients/\.\*/refusal",
-               r"\g<0>|devices/.*/distance")],
-}
+# Its helpers wait until the format version has risen to the newest one that they know.
+EDITS = {"0.5.0": [(HARNESS, r"(LATEST_FORMAT = )\d+", r"\g<1>{newest}")]}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -51,6 +44,7 @@ class Excuse:
     release: str
     test: str
     reason: str
+    text: str  # What follows the reason.
 
     def covers(self, test: str) -> bool:
         return self.test in (test, test.partition("[")[0])
@@ -59,18 +53,24 @@ class Excuse:
 def parse_excuses(text: str) -> list[Excuse]:
     """Reads blocks of a line `REASON: explanation` and indented lines `RELEASE,... TEST`."""
     excuses: list[Excuse] = []
-    reason = ""
+    reason = explanation = ""
     for number, line in enumerate(text.splitlines(), 1):
         if not line.strip() or line.startswith("#"):
             continue
-        if heading := re.fullmatch(rf"({'|'.join(REASONS)}): \S.*", line):
-            reason = heading[1]
+        if heading := re.fullmatch(rf"({'|'.join(REASONS)}): (\S.*)", line):
+            reason, explanation = heading.groups()
             continue
         entry = re.fullmatch(r" +(\S+) +(\w+\.py::.+)", line)
         if not (reason and entry and COMMITS.keys() >= set(entry[1].split(","))):
             raise ValueError(f"{EXCUSED_PATH.name}:{number}: expected a reason or a test: {line}")
-        excuses += [Excuse(release, entry[2], reason) for release in entry[1].split(",")]
+        excuses += [Excuse(each, entry[2], reason, explanation) for each in entry[1].split(",")]
     return excuses
+
+
+def find_missing_steps(excuses: Iterable[Excuse], changelog: str) -> set[str]:
+    """Returns the words that excuses quote, and that no section after their release has."""
+    return {each.text for each in excuses if each.reason == "changelog"
+            and each.text not in changelog.partition(f"\n## {each.release}\n")[0]}
 
 
 def read_outcomes(report: Path) -> dict[str, str]:
@@ -129,8 +129,8 @@ def run_tests(release: str, workers: int, paths: list[str]) -> dict[str, str]:
                    *(paths or ["test/system", *others])]]
     if not paths:
         selections.append(["-m", "smoke", KAFKA])  # These share one Kafka, which some of them stop.
-    environment = {**os.environ, "NARU_BEHAVIOUR": release.rpartition(".")[0],
-                   "NARU_BIN": str(ROOT / "build" / "release" / "bin"), "NARU_TEST_MODE": "gate"}
+    environment = {**os.environ, "NARU_BIN": str(ROOT / "build" / "release" / "bin"),
+                   "NARU_TEST_MODE": "gate"}
     outcomes: dict[str, str] = {}
     for number, selection in enumerate(selections):
         report = tree / f"report-{number}.xml"

@@ -263,18 +263,20 @@ stage_faults() { network_faults 4 "$@"; }
 
 stage_replica_faults() { needs $RELEASE/narud && run_pytest 0 $REPLICATED_FAULTS -s --timeout 3600; }
 
-# build_released COMMIT: builds that release's narud into build/COMMIT, unoptimized to save time.
+# build_released COMMIT: builds that release's narud and naru into build/COMMIT, unoptimized to save
+# time, and with Debian's compiler, which built the release.
 build_released() {
   local to=build/$1
   mkdir -p "$to/source" && git archive "$1" | tar -x -C "$to/source" &&
     cmake -S "$to/source" -B "$to" -G Ninja -Wno-dev -DCMAKE_BUILD_TYPE=None \
-      -DCMAKE_CXX_FLAGS=-DNDEBUG &&
-    cmake --build "$to" --parallel "$JOBS" --target narud
+      -DCMAKE_CXX_FLAGS=-DNDEBUG -DCMAKE_CXX_COMPILER=/usr/bin/g++ \
+      -DCMAKE_C_COMPILER=/usr/bin/gcc &&
+    cmake --build "$to" --parallel "$JOBS" --target narud naru
 }
 
 stage_upgrade() {
-  needs $RELEASE/narud && build_released 2e6de90 && build_released 2269cbe4 &&
-    build_released 2790be1f && build_released a3f06db6 && run_pytest 0 $UPGRADE --timeout 600
+  needs $RELEASE/narud $RELEASE/naru && build_released dba7724e &&
+    run_pytest 0 $UPGRADE --timeout 600
 }
 
 stage_releases() {

@@ -1,13 +1,17 @@
-"""A cluster of each release is upgraded node by node under load.
+"""A cluster of release 0.5.0 is upgraded node by node under load, and can go back.
 
-The stage `upgrade` builds the narud of these releases from the repository's history.
+The stage `upgrade` builds that release's programs from the repository's history.
 """
 import contextlib
+import dataclasses
+import pathlib
+import re
+import subprocess
 
 import pytest
-from cluster_actions import await_behaviour, await_format, names_on, naru
+from cluster_actions import await_format, names_on, naru, number_of
 from command_devices import send_command
-from feature_fixture import start, stopped_nodes
+from feature_fixture import stopped_nodes
 from feature_items import (
     GUARD,
     check_answers,
@@ -18,97 +22,90 @@ from feature_items import (
     write_notes,
 )
 from fleet_items import use_fleet, webhook, write_fleet
-from format_3_fixture import UNMERGEABLE, WAITING_GUARD, publish_report, use_guards, write_guards
+from format_3_fixture import UNMERGEABLE, publish_report
 from narud_cluster import Cluster, free_ports
-from narud_server import DEFAULT_SECTIONS, ROOT, narud_binary, wait_until
-from raw_mqtt import V5, keep
-from released_cluster import await_released_cluster
-from replicated_cluster import await_settled, await_leaders, await_upgradable, wipe
-from store_fixture import DAY, connect
+from narud_server import ROOT, START_SECONDS, STATE_RULE, narud_binary, wait_until
+from operation_items import Services, check_operations, use_operations, write_operations
+from replicated_cluster import SETTLE_SECONDS, await_leaders, await_settled, await_upgradable, wipe
+from replicated_fixture import start_all
+from store_fixture import DAY, SECTIONS, connect
 
-# The highest format version of each replicated release, and a guard that needs the next version.
-FORMATS = {"2269cbe4": 2, "2790be1f": 3, "a3f06db6": 4}
-NEWER_GUARDS = {2: WAITING_GUARD, 3: {**WAITING_GUARD, "for_s": 60}}
-KEPT_BEHAVIOURS = {2: "0.3", 3: "0.3", 4: "0.4"}
-
-
-def released_narud(release):
-    return str(ROOT / "build" / release / "bin" / "narud")
+HOLD = "max_format_version 5\n"
+# Members compare their definitions, so the two releases must agree on the defaults of these.
+DEFINITIONS = "trip route\nbegin speed > 5\nmatch bus*\nalert fast\nwhen speed > 200\nmatch bus*\n"
 
 
-def test_nothing_is_lost_from_the_release_to_a_replicated_cluster(servers, join, start_travellers):
-    with contextlib.closing(Cluster(3, sections=DEFAULT_SECTIONS)) as cluster:
-        nodes = cluster.nodes
-        servers.extend(nodes)
-        current = nodes[0].binary
-        for node, port in zip(nodes, free_ports(3), strict=True):
-            node.binary = released_narud("2e6de90")
-            node.settings = f"listener {port} 127.0.0.1"  # Clients find it again after a restart.
-        cluster.start()
-        cars = [f"car{number}" for number in range(12)]
-        for car in cars:
-            client = join(nodes[0], V5, car, **keep(V5))
-            client.subscribe("news", 1)
-            client.disconnect()
-        assert join(nodes[1], V5).publish("news", "from the release", 1).code == 0
-        travellers = start_travellers(nodes)
-        travellers.go_on()
-        for node in nodes:
-            assert node.terminate() == 0
-            node.binary = current
-            node.start()
-            wait_until(cluster.is_whole, 30, "the return of the node")
-            travellers.go_on()
-            if node is not nodes[-1]:
-                assert node.api("POST", "/v1/cluster/upgrade")[0] == 409
-        await_upgradable(nodes)
-        assert "the cluster is replicated" in naru(nodes[1], "cluster", "upgrade")
-        await_settled(nodes)
-        await_behaviour(await_format(nodes), "0.3")
-        travellers.go_on()
-        wipe(nodes[0])
-        travellers.go_on()
-        travellers.finish()
-        await_leaders(nodes[1:])
-        for car in cars:
-            assert join(nodes[2], V5, car, **keep(V5)).take(30).payload == b"from the release"
+@dataclasses.dataclass(frozen=True)
+class Release:
+    narud: str
+    source: pathlib.Path
+
+    def read_sections(self):
+        """Returns the streams and rules of the configuration that the release's package has."""
+        text = (self.source / "deploy" / "deb" / "naru.conf").read_text()
+        return re.search(r"^stream .*(?=^include_dir )", text, re.MULTILINE | re.DOTALL)[0]
+
+
+RELEASED = Release(str(ROOT / "build/dba7724e/bin/narud"), ROOT / "build/dba7724e/source")
+CURRENT = Release(narud_binary(), ROOT)
+
+
+def is_green(node):
+    """Asks with the `naru` of both releases, as an operator's may be either."""
+    def shows_green(release):
+        program = pathlib.Path(release.narud).with_name("naru")
+        done = subprocess.run([program, "--socket", node.api_socket, "--json", "status"],
+                              capture_output=True, text=True, timeout=120, check=False)
+        return re.search(r'"health": ?"green"', done.stdout)
+    return shows_green(RELEASED) and shows_green(CURRENT)
 
 
 class RollingCluster:
-    """Three replicated nodes of a release, which hold the items of feature_items.py."""
+    """Three nodes of the release under load, which hold every kind of record."""
 
-    def __init__(self, nodes, ca, hook, release, start_travellers):
-        self.nodes, self.ca, self.hook = nodes, ca, hook
-        self.released, self.version = released_narud(release), FORMATS[release]
-        self.hold_back = f"max_format_version {self.version}\n"
-        for node, port in zip(nodes, free_ports(3), strict=True):
-            node.binary = self.released
-            # Clients find the first listener again after a restart.
-            node.settings = node.settings.replace("listener auto", f"listener {port}", 1)
-        start(nodes)
-        write_features(nodes[0], ca)
-        if self.version >= 3:
-            write_fleet(await_format(nodes, self.version)[0], ca, hook)
-            write_notes(nodes[0], ca, read_notes(ca))
-        self.travellers = start_travellers(nodes)
-        self.travellers.go_on()
+    def __init__(self, nodes, ca, is_replicated, start_travellers):
+        self.nodes, self.ca, self.is_replicated = nodes, ca, is_replicated
         self.vans = []
+        self.templates = {}  # By node: its settings, and its sections before and after the rules.
+        for node, port in zip(nodes, free_ports(3), strict=True):
+            # Clients find the first listener again after a restart.
+            settings = node.settings.replace("listener auto", f"listener {port}", 1)
+            before, after = node.sections.split(SECTIONS + STATE_RULE)
+            replicas = "" if is_replicated else "cluster_replicas 1\n"
+            self.templates[node] = settings, before + replicas, after + DEFINITIONS
+            self.install(node, RELEASED)
+        start_all(nodes)
+        self.await_green()
+        self.travellers = start_travellers(nodes)
 
-    def replace(self, node, binary, option=""):
+    def install(self, node, release, option=""):
+        settings, before, after = self.templates[node]
+        node.binary, node.settings = release.narud, option + settings
+        node.sections = before + release.read_sections() + after
+
+    def await_green(self):
+        if self.is_replicated:
+            await_settled(self.nodes)
+        wait_until(lambda: all(Cluster.sees(node, 2) and is_green(node) for node in self.nodes),
+                   SETTLE_SECONDS, "a green cluster")
+
+    def replace(self, node, release, option=""):
         assert node.terminate() == 0
-        self.travellers.go_on()
-        node.binary, node.settings = binary, option + node.settings.removeprefix(self.hold_back)
+        if self.is_replicated:
+            self.travellers.go_on()
+        self.install(node, release, option)
         node.start()
-        await_released_cluster(self.nodes)
+        self.await_green()
         self.travellers.go_on()
         check_answers(node, self.ca)
+        check_operations(node, self.ca)
         self.write_van(node)
         for van in self.vans:
             assert node.get(f"/v1/devices/{van}/state")["reported"]["load"] == van
             assert node.get(f"/v1/devices/{van}/commands/stop")["guard"].items() >= GUARD.items()
 
     def write_van(self, node):
-        """The node leads the van, and gets the reports that the two builds store differently."""
+        """The node leads the van, so the other release must later read what this one writes."""
         [van] = names_on(node, f"van{len(self.vans)}-")
         self.vans.append(van)
         with contextlib.closing(connect(node, van)) as client:
@@ -116,104 +113,91 @@ class RollingCluster:
                 publish_report(client, report)
         send_command(node, van, "stop", guard=GUARD, expires_s=DAY)
 
-    def check_format_is_old(self):
-        for node in self.nodes:
-            if node.binary == narud_binary():
-                assert node.status()["format_version"] == self.version
-                assert node.status()["behaviour"] == KEPT_BEHAVIOURS[self.version]
-                if self.version not in NEWER_GUARDS:
-                    continue
-                # Its leader is the last node to be upgraded.
-                path = f"/v1/devices/{names_on(self.nodes[-1], 'bus')[0]}/commands"
-                command = {"name": "stop", "guard": NEWER_GUARDS[self.version]}
-                status, answer = node.api("POST", path, command)
-                assert status == 409 and "format version" in answer["error"], answer
+    def check_format_is_held(self):
+        assert [node.status()["format_version"] for node in self.nodes] == [5] * 3
 
 
-@pytest.fixture(params=FORMATS)
-def rolling(request, servers, start_travellers):
-    with webhook() as hook, stopped_nodes("cluster", "127.0.0.1") as (nodes, ca):
+def expect_no_start(node, words):
+    node.log_file.unlink()
+    node.launch().expected_to_run = False
+    assert node.process.wait(START_SECONDS) == 1 and words in node.log()
+
+
+@pytest.mark.both_modes
+def test_an_upgrade_is_held_back_undone_and_then_completed(is_replicated, servers, join,
+                                                           start_travellers):
+    with (webhook() as hook, contextlib.closing(Services()) as services,
+          stopped_nodes("cluster", "127.0.0.1", hook.settings, services.configure) as (nodes, ca)):
         servers.extend(nodes)
-        if FORMATS[request.param] >= 3:
+        first, second, third = nodes
+        rolling = RollingCluster(nodes, ca, is_replicated, start_travellers)
+        write_features(first, ca)
+        write_fleet(first, ca, hook)
+        write_operations(first, ca)
+        write_notes(first, ca, read_notes(ca))
+
+        for release, option in (CURRENT, HOLD), (RELEASED, ""):
             for node in nodes:
-                node.settings = hook.settings + node.settings
-        yield RollingCluster(nodes, ca, hook, request.param, start_travellers)
-
-
-def test_an_upgrade_is_held_back_undone_and_then_completed(rolling, join):
-    first, *others = nodes = rolling.nodes
-    for binary, option in ((narud_binary(), rolling.hold_back), (rolling.released, "")):
+                rolling.replace(node, release, option)
+                rolling.check_format_is_held()
         for node in nodes:
-            rolling.replace(node, binary, option)
-            rolling.check_format_is_old()
-    for node in nodes:
-        rolling.check_format_is_old()  # One released member is enough to hold the version.
-        rolling.replace(node, narud_binary())
-    await_format(nodes)
-    await_behaviour(nodes, KEPT_BEHAVIOURS[rolling.version])
-    if rolling.version < 3:
-        write_guards(first)
-    rolling.travellers.go_on()
+            rolling.check_format_is_held()  # One released member is enough to hold the version.
+            rolling.replace(node, CURRENT)
+        await_format(nodes)
+        rolling.travellers.go_on()
 
-    assert first.terminate() == 0
-    first.binary = rolling.released
-    first.log_file.unlink()
-    first.launch().expected_to_run = False
-    assert first.process.wait(60) == 1 and "later release" in first.log()
-    first.binary = narud_binary()
-    first.start()
-    await_settled(nodes)
+        assert first.terminate() == 0
+        rolling.install(first, RELEASED)
+        expect_no_start(first, "later release")
+        rolling.install(first, CURRENT)
+        first.start()
+        rolling.await_green()
 
-    wipe(others.pop())
-    rolling.travellers.go_on()
-    rolling.travellers.finish(is_replicated=True)
-    await_leaders([first, *others])
-    check_answers(first, rolling.ca)
-    use_credentials_and_definitions(first, rolling.ca)
-    use_devices(first, join)
-    if rolling.version < 3:
-        use_guards(first, join)
-    else:
-        use_fleet(first, rolling.ca, rolling.hook, join)
+        if not is_replicated:
+            await_upgradable(nodes)
+            assert "the cluster is replicated" in naru(second, "cluster", "upgrade")
+            await_settled(nodes)
+        wipe(third)
+        rolling.travellers.go_on()
+        rolling.travellers.finish(is_replicated=is_replicated)
+        await_leaders([first.wait_for_ports(), second.wait_for_ports()])
+        check_answers(first, ca)
+        check_operations(first, ca)
+        use_credentials_and_definitions(first, ca)
+        use_devices(first, join)
+        use_fleet(first, ca, hook, join)
+        use_operations(first, ca, services)
 
 
-@pytest.mark.parametrize("release", FORMATS)
-def test_the_behaviour_changes_with_the_last_member_and_can_be_undone(release, found, join):
-    version = FORMATS[release]
-    # A mixed cluster must stay green with an option that had a default in the earlier release.
-    trip = "trip drive\nbegin speed > 5\nsilent 15m\n" if version >= 4 else ""
-    cluster = Cluster(3, sections=trip)
-    nodes = cluster.nodes
-    for node in nodes:
-        node.binary = released_narud(release)
-    await_released_cluster(found(cluster).nodes)
-    if version >= 3:
-        await_format(nodes, version)
+def test_a_cluster_at_format_4_serves_while_an_upgraded_node_waits(found, start_travellers):
+    hold = "max_format_version 4\n"
+    cluster = Cluster(3)
+    upgraded, *others = nodes = list(cluster.nodes)
+    for node, port in zip(nodes, free_ports(3), strict=True):
+        node.binary, node.settings = RELEASED.narud, f"{hold}listener {port} 127.0.0.1"
+    await_settled(await_format(found(cluster).nodes, 4))
+    awaited = [f"node {number_of(node)}" for node in others]
+    travellers = start_travellers(nodes)
+    travellers.go_on()
 
-    def replace(node, binary, settings):
-        assert node.terminate() == 0
-        node.binary, node.settings = binary, settings
-        node.start()
-        await_released_cluster(nodes)
+    assert upgraded.terminate() == 0
+    upgraded.binary = CURRENT.narud
+    expect_no_start(upgraded, "remove max_format_version")
+    upgraded.settings = upgraded.settings.removeprefix(hold)
+    upgraded.launch()
+    wait_until(lambda: "waiting for the cluster" in upgraded.log(), START_SECONDS, "the wait")
+    newcomer = cluster.newcomer().launch()
+    wait_until(lambda: "another cluster" in newcomer.log(), START_SECONDS, "the refusal")
+    await_leaders(others)
+    travellers.go_on()
+    problems = str(upgraded.get("/v1/nodes")["problems"])
+    assert all(words in problems for words in ["format version 4", *awaited]), problems
+    assert not upgraded.port_file.exists() and not newcomer.port_file.exists()
 
-    def resume_hub(node):
-        """Its leader asks every lane for deltas, also those that the earlier release leads."""
-        [hub] = names_on(node, "hub")
-        for _ in range(2):
-            client = join(node, V5, hub, **keep(V5))
-            client.subscribe("$state/+/delta", 1)
-            client.disconnect()
-
-    for node in nodes:
-        replace(node, narud_binary(), f"max_format_version {version}\nbehaviour 0.5")
-        if node is not nodes[-1]:
-            resume_hub(node)
-            wait_until(lambda node=node: "no effect yet" in str(node.status()["warnings"]), 30)
-            assert node.status()["behaviour"] == KEPT_BEHAVIOURS[version]
-    await_behaviour(nodes, "0.5")
-    for node in nodes:
-        replace(node, released_narud(release), "")
-    # An earlier release must not have taken the hub's request for a record.
-    filled = {each["name"] for each in nodes[0].get("/v1/streams")["streams"] if each["records"]}
-    assert filled <= {"presence"}
-    assert nodes[0].api("PUT", "/v1/streams/after", {})[0] == 201
+    assert (upgraded.terminate(), newcomer.terminate()) == (0, 0)
+    upgraded.binary, upgraded.settings = RELEASED.narud, hold + upgraded.settings
+    upgraded.start()
+    await_settled(await_format(nodes, 4))
+    assert len(upgraded.get("/v1/nodes")["nodes"]) == 3
+    travellers.go_on()
+    travellers.finish(is_replicated=True)
