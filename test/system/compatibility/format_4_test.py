@@ -12,7 +12,7 @@ NUMBERS = list(range(4200))  # The reports in the packs: enough for a mark.
 @pytest.mark.parametrize("kind", [*KINDS, "cluster_backup"])
 def test_stored_senders_guards_and_times_keep_their_effect(kind, servers, join):
     with opened_archive(FORMATS_DIRECTORY / "format_4", kind, servers) as (node, _):
-        use_format_4(node, join)
+        use_format_4(node, join, kind == "cluster_backup")
 
 
 @pytest.mark.parametrize("kind", KINDS)

@@ -18,5 +18,5 @@ def test_the_stored_behaviour_has_no_effect(kind, servers):
 def test_a_stored_null_distance_is_listed_as_0(servers):
     with opened_archive(FORMATS_DIRECTORY / "format_5_null_distance", "node", servers) as (node, _):
         [stored] = [json.loads(each["payload"]) for each in node.records("trips")]
-        [listed] = node.get(f"/v1/devices/car/trips?from={stored['started_at']}")["trips"]
+        [listed] = node.get("/v1/devices/car/trips?from=0")["trips"]
         assert (stored["distance_m"], listed["distance_m"]) == (None, 0)
