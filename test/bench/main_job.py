@@ -23,7 +23,6 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system" / 
 import node_usage
 from alert_load import alert_sections
 from certificates import Authority
-from cluster_actions import await_format
 from fleet_load import ask, connect_cars, raise_file_limit
 from kafka_server import Kafka
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, Server, wait_until
@@ -87,7 +86,7 @@ def start(setup, lines=()):
     elif setup == "one-alerts":
         with tempfile.TemporaryDirectory() as directory, \
                 contextlib.closing(Server(settings, RULES + alert_sections(directory))) as node:
-            yield await_format([node.start()])
+            yield [node.start()]
     elif setup in ("three", "three-alerts", "tls", "kafka"):
         with tempfile.TemporaryDirectory() as directory, contextlib.ExitStack() as stack:
             sections = RULES

@@ -21,7 +21,7 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system" / "harness"))
 
-from cluster_actions import await_format, lane_of, number_of
+from cluster_actions import lane_of, number_of
 from narud_server import DEFAULT_SECTIONS, Server, naru_binary, wait_until
 from nats_cluster import three_nats_nodes
 from node_usage import written_bytes
@@ -208,7 +208,7 @@ def measure_broadcast(small):
     size = 20_000 if small else 1_000_000
     names = {lane_of(name): name for name in map("sleeper{}".format, range(5_000))}
     with three_nodes("") as nodes, contextlib.closing(Client(nodes[0].port, V5)) as client:
-        sleep(await_format(nodes)[0], dict.fromkeys(names.values(), "all"))
+        sleep(nodes[0], dict.fromkeys(names.values(), "all"))
         client.connect("")
         time.sleep(2)
         before = written_bytes(nodes)

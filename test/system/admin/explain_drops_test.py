@@ -1,7 +1,7 @@
 """`naru clients explain` reports a full queue, and the messages that a session has lost."""
 import pytest
 
-from cluster_actions import await_format, naru
+from cluster_actions import naru
 from narud_server import wait_until
 from raw_mqtt import V5, keep
 
@@ -19,7 +19,7 @@ def explain(node, client_id):
 
 @pytest.mark.both_modes
 def test_explain_counts_the_drops_of_each_session(start_cluster, join):
-    nodes = await_format(start_cluster("max_queued_messages 5\ndefault_message_expiry late/# 1s"))
+    nodes = start_cluster("max_queued_messages 5\ndefault_message_expiry late/# 1s")
     sender = join(nodes[1])
     for client_id, count in ("full", 9), ("late", 3), ("fine", 4):
         park(join, nodes[0], client_id)

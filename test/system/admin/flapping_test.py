@@ -1,5 +1,5 @@
 """The status and `clients explain` name the client ids that are shared or keep reconnecting."""
-from cluster_actions import await_format, names_on, naru, run_naru
+from cluster_actions import names_on, naru, run_naru
 from narud_server import wait_until
 from raw_mqtt import V5, V311
 
@@ -64,7 +64,7 @@ def test_the_status_names_only_the_worst(start_broker, join):
 
 
 def test_takeovers_between_nodes_are_named_on_every_node(start_cluster, join):
-    nodes = await_format(start_cluster())
+    nodes = start_cluster()
     [twin] = names_on(nodes[0], "twin")
     for number in range(12):
         join(nodes[number % 2], V5, twin)

@@ -13,7 +13,7 @@ from urllib.parse import urlsplit
 import pytest
 
 from certificates import Authority
-from cluster_actions import await_format, names_on
+from cluster_actions import names_on
 from command_devices import report, send_command, take_commands
 from http_api import ApiClient, client_of, create_token, run_naru, with_api
 from narud_server import wait_until
@@ -124,7 +124,7 @@ def has_no_lifetime(command: dict) -> bool:
 
 
 def test_a_forwarded_command_keeps_its_time_of_arrival(start_cluster):
-    asked, leader, _ = await_format(start_cluster(with_api("")))
+    asked, leader, _ = start_cluster(with_api(""))
     api, body = client_of(asked), json.dumps(SHORT_LIVED).encode()
     path = f"/v1/devices/{names_on(leader, 'car')[0]}/commands"
     # A late body delays the request without the failover that a stall would cause.

@@ -6,7 +6,6 @@ import subprocess
 
 import pytest
 
-from cluster_actions import await_format
 from command_devices import await_command, report, send_command, take_commands
 from http_api import ApiClient, create_token, run_naru, with_api
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, naru_binary, narud_binary, wait_until
@@ -253,7 +252,7 @@ def test_every_noun_takes_list_and_delete(site):
 
 def test_a_refusal_is_shown_through_every_node(start_cluster, join, tmp_path):
     (tmp_path / "passwords").touch(0o600)
-    nodes = await_format(start_cluster(f"shards 2\npassword_file {tmp_path}/passwords"))
+    nodes = start_cluster(f"shards 2\npassword_file {tmp_path}/passwords")
     assert nodes[0].get("/v1/clients/car1/refusal") == {"refusal": None}
     for node in nodes[:2]:
         join(node, V5, "car1", username="car1", password="wrong", expect_code=0x86)

@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from cluster_actions import await_format, naru, number_of, run_naru
+from cluster_actions import naru, number_of, run_naru
 from device_ca import ask, set_template
 from http_api import audit_records, client_of, with_api
 from narud_server import naru_binary, wait_until
@@ -243,7 +243,7 @@ def test_the_trace_of_a_killed_command_frees_its_place(start_broker, start_comma
 
 
 def test_a_trace_follows_a_client_through_the_cluster(start_cluster, join, start_command):
-    nodes = await_format(start_cluster("shards 2"))
+    nodes = start_cluster("shards 2")
     numbers = [number_of(node) for node in nodes]
     first = join(nodes[1], V5, "car1")
     trace = Trace(nodes[0], "car1")

@@ -4,7 +4,7 @@ import json
 import pytest
 
 from chirpstack import emit, new_eui
-from cluster_actions import await_format, names_on
+from cluster_actions import names_on
 from guarded_cars import publish
 from narud_server import wait_until
 from raw_mqtt import V5, keep
@@ -37,7 +37,6 @@ def events(node, device):
 
 @pytest.mark.parametrize("way", ["telemetry", "update", "shadow", "lorawan", "api"])
 def test_each_way_of_reporting_counts(broker, join, way):
-    await_format([broker])
     car, backend = join(broker), join(broker)
     device = new_eui() if way == "lorawan" else car.client_id
     backend.subscribe(f"$events/alerts/{device}/+", 1)
@@ -59,7 +58,7 @@ def test_each_way_of_reporting_counts(broker, join, way):
 
 
 def test_the_topic_is_reserved_only_while_an_alert_is_defined(start_broker, join):
-    [broker] = await_format([start_broker()])
+    broker = start_broker()
     car, backend = join(broker), join(broker)
     assert broker.api("PUT", "/v1/alerts/low", {"when": "battery < 20"})[0] == 201
     assert car.publish("$events/alerts/a/low", b"", 1).code == 0x87
@@ -75,7 +74,7 @@ def test_the_topic_is_reserved_only_while_an_alert_is_defined(start_broker, join
 
 def test_a_crash_keeps_alerts_and_timers(start_broker, join):
     timed = "\nalert lasting\nwhen battery < 20\nfor 1s\n\nalert quiet\nsilent 1s\n"
-    [broker] = await_format([start_broker("", BROKER_SECTIONS + timed)])
+    broker = start_broker("", BROKER_SECTIONS + timed)
     publish(join(broker, V5, "car"), "state/CAR", {"battery": 1})
     broker.kill9()
     broker.start()
@@ -87,7 +86,7 @@ def test_a_crash_keeps_alerts_and_timers(start_broker, join):
 
 @pytest.mark.long
 def test_a_failover_repeats_and_loses_no_event(start_cluster, join):
-    leader, *others = await_format(start_cluster("shards 1", BROKER_SECTIONS))
+    leader, *others = start_cluster("shards 1", BROKER_SECTIONS)
     backend = join(others[1], V5, names_on(others[1], "backend")[0], **keep(V5))
     backend.subscribe("$events/alerts/#", 1)
     car = join(others[0], V5, names_on(leader, "car")[0], **keep(V5))

@@ -5,7 +5,7 @@ import os
 
 import pytest
 
-from cluster_actions import await_format, lane_of, names_on, number_of
+from cluster_actions import lane_of, names_on, number_of
 from command_devices import UNLOCK, await_command, command_events, report, take_commands
 from http_api import ApiClient, client_of, create_token, run_naru, with_api
 from narud_server import wait_until
@@ -229,7 +229,6 @@ def test_each_node_finds_a_chosen_id(servers):
         servers.extend(cluster.nodes)
         nodes = cluster.start().nodes
         await_settled(nodes)
-        await_format(nodes)
         renter, other = (create_token(nodes[0], "commander", commands=["unlock"]) for _ in "ab")
         for number, node in enumerate(nodes):
             command = send(ApiClient(nodes[0], renter), "car", {**UNLOCK, "id": f"n{number}"})
@@ -268,7 +267,6 @@ def test_a_lane_that_missed_the_revocation_delivers_nothing(servers, join, dial)
         servers.extend(cluster.nodes)
         nodes = cluster.start().nodes
         await_settled(nodes)
-        await_format(nodes)
         records = nodes[0].get("/v1/lanes")["lanes"][lane_of("$records")]["node"]
         victim = next(node for node in nodes if number_of(node) != records)
         survivors = [node for node in nodes if node is not victim]

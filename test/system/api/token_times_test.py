@@ -5,7 +5,6 @@ import time
 
 import pytest
 
-from cluster_actions import await_format
 from command_devices import UNLOCK, reply, send_command, take_commands
 from http_api import ApiClient, client_of, run_naru, with_api
 from narud_server import let_pass, wait_until
@@ -135,7 +134,7 @@ def test_a_bad_range_creates_no_token(broker, fields):
 
 
 def test_every_node_gives_a_renter_the_same_past_and_its_left_out(start_cluster, join):
-    nodes = await_format(start_cluster(BROKER_SETTINGS, BROKER_SECTIONS))
+    nodes = start_cluster(BROKER_SETTINGS, BROKER_SECTIONS)
     car = join(nodes[0])
     for second in *range(8), 1, 5:
         values = {"t": T0 + second * 1000, "speed": 9, "lat": 37 + second / 1e4, "lon": 127}

@@ -4,7 +4,7 @@ import contextlib
 import socket
 import subprocess
 
-from cluster_actions import await_format, await_problem, metric, naru, run_naru
+from cluster_actions import await_problem, metric, naru, run_naru
 from http_api import client_of, with_api
 from narud_server import DEFAULT_SECTIONS, UnixConnection, wait_until
 from raw_mqtt import V5
@@ -42,7 +42,7 @@ def test_dead_letters_that_fail_again_turn_no_rule_red(start_broker, join):
 
 def test_a_pause_and_a_loss_are_warnings_on_each_node(start_cluster, join, tmp_path):
     sink = f"sink file archive\nfrom telemetry\ndirectory {tmp_path}\n"
-    nodes = first, *_ = await_format(start_cluster("", DEFAULT_SECTIONS + sink))
+    nodes = first, *_ = start_cluster("", DEFAULT_SECTIONS + sink)
 
     def await_warning(text):
         def has_only_it(status):

@@ -7,7 +7,7 @@ import urllib.parse
 
 import pytest
 
-from cluster_actions import await_format, metric, names_on, naru, restore, run_naru
+from cluster_actions import metric, names_on, naru, restore, run_naru
 from http_api import audit_records, client_of, with_api
 from narud_server import naru_binary, wait_until
 from raw_mqtt import V5, V311, Client, Kind, connect_packet, keep
@@ -47,11 +47,6 @@ def flap(node, client_id, times=11, **options):
 
 
 @pytest.fixture
-def start(start_broker):
-    return lambda *settings: await_format([start_broker(*settings)])[0]
-
-
-@pytest.fixture
 def passwords(tmp_path):
     file = tmp_path / "passwords"
     file.touch(0o600)
@@ -61,8 +56,9 @@ def passwords(tmp_path):
 
 
 @pytest.mark.parametrize("kind, value", [("client", "depot/car"), ("user", "alice")])
-def test_a_ban_disconnects_and_refuses_and_keeps_the_queue(start, join, version, kind, value):
-    node = start(with_api())
+def test_a_ban_disconnects_and_refuses_and_keeps_the_queue(start_broker, join, version, kind,
+                                                           value):
+    node = start_broker(with_api())
     car = join(node, version, "depot/car", username="alice", **keep(version))
     car.subscribe("inbox", 1)
     other = join(node, V5, "depot/car2", username="bob")
@@ -87,7 +83,7 @@ def test_a_ban_disconnects_and_refuses_and_keeps_the_queue(start, join, version,
 
 @pytest.mark.both_modes
 def test_a_ban_counts_its_connections_on_all_nodes(start_cluster, join):
-    nodes = await_format(start_cluster())
+    nodes = start_cluster()
     for number in range(6):
         join(nodes[number % 3], V5, f"car{number}", username="fleet")
     join(nodes[0], V5, "other")
@@ -103,8 +99,8 @@ def test_a_ban_counts_its_connections_on_all_nodes(start_cluster, join):
     assert meant.stdout.endswith("this ends 6 connections\n") and meant.stderr == ""
 
 
-def test_a_typed_ban_of_many_connections_asks(start, join, tmp_path):
-    node = start()
+def test_a_typed_ban_of_many_connections_asks(start_broker, join, tmp_path):
+    node = start_broker()
     for user, count in ("few", 10), ("many", 11), ("more", 11), ("most", 11):
         for number in range(count):
             join(node, V5, f"{user}{number}", username=user)
@@ -118,7 +114,7 @@ def test_a_typed_ban_of_many_connections_asks(start, join, tmp_path):
 
 @pytest.mark.both_modes
 def test_explain_names_a_ban_before_the_client_connects(start_cluster, join):
-    nodes = await_format(start_cluster())
+    nodes = start_cluster()
     join(nodes[0], V5, "parked", username="alice", **keep(V5)).disconnect()
     wait_until(lambda: not nodes[0].get("/v1/clients/parked")["connected"])
     assert "banned" not in naru(nodes[0], "clients", "explain", "parked")
@@ -129,8 +125,8 @@ def test_explain_names_a_ban_before_the_client_connects(start_cluster, join):
         assert "the client id is banned" in run_naru(node, "clients", "explain", "unseen").stdout
 
 
-def test_a_ban_survives_a_crash_and_a_restore(start, tmp_path):
-    node = start()
+def test_a_ban_survives_a_crash_and_a_restore(start_broker, tmp_path):
+    node = start_broker()
     ban(node, "client", "car")
     naru(node, "store", "backup", tmp_path / "backup")
     node.crash_and_restart()
@@ -142,8 +138,8 @@ def test_a_ban_survives_a_crash_and_a_restore(start, tmp_path):
     assert connack(node, "car") == BANNED and banned(node) == ["car"]
 
 
-def test_a_ban_ends_at_its_expiry_unless_it_is_renewed(start):
-    node = start()
+def test_a_ban_ends_at_its_expiry_unless_it_is_renewed(start_broker):
+    node = start_broker()
     for name in "renewed", "car":
         first = ban(node, "client", name, expires_s=1)
     assert first["expires_at"] == first["created_at"] + 1000
@@ -153,8 +149,8 @@ def test_a_ban_ends_at_its_expiry_unless_it_is_renewed(start):
     assert node.api("DELETE", path_of("client", "car"))[0] == 404
 
 
-def test_a_range_meets_the_address_behind_a_proxy(start):
-    node = start("listener auto 127.0.0.1\nenable_proxy_protocol 1")
+def test_a_range_meets_the_address_behind_a_proxy(start_broker):
+    node = start_broker("listener auto 127.0.0.1\nenable_proxy_protocol 1")
 
     def stream_from(source):
         stream = socket.create_connection(("127.0.0.1", node.port))
@@ -175,8 +171,8 @@ def test_a_range_meets_the_address_behind_a_proxy(start):
                                                              "car").stdout
 
 
-def test_a_range_meets_a_websocket_client_by_its_forwarded_address(start):
-    node = start("listener auto 127.0.0.1\nprotocol websockets\ntrusted_proxy 127.0.0.1")
+def test_a_range_meets_a_websocket_client_by_its_forwarded_address(start_broker):
+    node = start_broker("listener auto 127.0.0.1\nprotocol websockets\ntrusted_proxy 127.0.0.1")
     ban(node, "address", "192.0.2.0/24")
     for source, code in ("192.0.2.1", BANNED), ("192.0.3.1", 0):
         stream = Websocket(socket.create_connection(("127.0.0.1", node.port)),
@@ -184,8 +180,8 @@ def test_a_range_meets_a_websocket_client_by_its_forwarded_address(start):
         assert connack(node, "page", stream) == code
 
 
-def test_a_user_ban_meets_the_name_in_a_jwt(start, join, tmp_path):
-    node = start(f"allow_anonymous false\njwt_secret_file {Keys(tmp_path).secret}")
+def test_a_user_ban_meets_the_name_in_a_jwt(start_broker, join, tmp_path):
+    node = start_broker(f"allow_anonymous false\njwt_secret_file {Keys(tmp_path).secret}")
     car = join(node, V5, "a", password=token("car1"))
     ban(node, "user", "car1")
     car.expect_refusal(ADMINISTRATIVE_ACTION)
@@ -193,9 +189,9 @@ def test_a_user_ban_meets_the_name_in_a_jwt(start, join, tmp_path):
     assert connack(node, "b", password=token("car2")) == 0
 
 
-def test_a_banned_address_keeps_the_api_and_the_brokers_bridge(start, join):
-    remote = start()
-    node = start(with_api(), f"connection up\naddress 127.0.0.1:{remote.port}\n"
+def test_a_banned_address_keeps_the_api_and_the_brokers_bridge(start_broker, join):
+    remote = start_broker()
+    node = start_broker(with_api(), f"connection up\naddress 127.0.0.1:{remote.port}\n"
                              "local_clientid uplink\nlocal_username uplink\ntopic up/# out 1\n")
     reader = join(remote)
     reader.subscribe("up/#", 1)
@@ -211,8 +207,8 @@ def test_a_banned_address_keeps_the_api_and_the_brokers_bridge(start, join):
     assert connack(node, "car") == 0
 
 
-def test_bad_bans_are_refused(start):
-    node = start()
+def test_bad_bans_are_refused(start_broker):
+    node = start_broker()
     for kind, value, terms, text in (
             ("address", "0.0.0.0/0", {}, "would ban every client"),
             ("address", "::/0", {}, "would ban every client"),
@@ -232,8 +228,8 @@ def test_bad_bans_are_refused(start):
 
 @pytest.mark.slow
 @pytest.mark.long
-def test_the_limit_counts_only_bans_in_force(start):
-    node = start()
+def test_the_limit_counts_only_bans_in_force(start_broker):
+    node = start_broker()
     names = [f"car{number:05}" for number in range(10_000)]
     for name in names:
         ban(node, "client", name)
@@ -244,8 +240,8 @@ def test_the_limit_counts_only_bans_in_force(start):
     wait_until(lambda: node.api("PUT", path_of("user", "more"), {})[0] == 201, 30)
 
 
-def test_flapping_is_banned_only_with_the_option(start, join):
-    node = start(with_api())
+def test_flapping_is_banned_only_with_the_option(start_broker, join):
+    node = start_broker(with_api())
     flap(node, "car")
     wait_until(lambda: "client_flapping" in node.log(), 30)
     assert banned(node) == []
@@ -263,8 +259,8 @@ def test_flapping_is_banned_only_with_the_option(start, join):
     assert wait_until(lambda: banned(node), 30) == ["van"]
 
 
-def test_nobody_gets_the_id_of_another_device_banned(start, passwords):
-    node = start(f"{passwords}allow_anonymous true\nflapping_ban 1h")
+def test_nobody_gets_the_id_of_another_device_banned(start_broker, passwords):
+    node = start_broker(f"{passwords}allow_anonymous true\nflapping_ban 1h")
     owner, mallory = ({"username": user, "password": "secret"} for user in ("car", "mallory"))
     for _ in range(25):
         assert connack(node, "guessed", username="car", password="wrong") == BAD_PASSWORD
@@ -283,7 +279,7 @@ def test_nobody_gets_the_id_of_another_device_banned(start, passwords):
 
 @pytest.mark.both_modes
 def test_a_ban_holds_on_every_node(start_cluster, join):
-    nodes = await_format(start_cluster("flapping_ban 1h"))
+    nodes = start_cluster("flapping_ban 1h")
     for number, asked in enumerate(nodes):
         cars = [join(node, V5, username=f"user{number}") for node in nodes]
         ban(asked, "user", f"user{number}")
@@ -300,7 +296,7 @@ def test_a_ban_holds_on_every_node(start_cluster, join):
 
 
 def test_a_node_that_was_down_learns_of_a_ban(start_cluster):
-    first, second, absent = await_format(start_cluster())
+    first, second, absent = start_cluster()
     ban(first, "client", "old")
     absent.kill9()
     answer = wait_until(lambda: (result := second.api("PUT", path_of("client", "new"), {}))[0] < 300

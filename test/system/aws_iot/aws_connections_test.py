@@ -9,7 +9,7 @@ import pytest
 
 from aws_fleet import device_port, https
 from bounds import HANG_SECONDS
-from cluster_actions import await_format, naru
+from cluster_actions import naru
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, narud_binary
 from raw_mqtt import V5, keep, let_quiet
 
@@ -95,7 +95,7 @@ def test_a_bad_https_request_gets_its_status(broker, fleet, target, method, stat
 
 @pytest.mark.parametrize("kind", ["client", "user"])
 def test_a_ban_meets_the_name_of_a_certificate_over_https(start_broker, fleet, kind):
-    [broker] = await_format([start_broker(fleet.settings())])
+    broker = start_broker(fleet.settings())
     naru(broker, "bans", "add", kind, "car")
     for name, status in ("car", 403), ("van", 200):
         with https(fleet, broker, name) as post:

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from bounds import HANG_SECONDS
-from cluster_actions import await_format, names_on
+from cluster_actions import names_on
 from command_devices import report, send_command
 from narud_server import wait_until
 from raw_mqtt import V5, keep, let_quiet
@@ -103,7 +103,7 @@ def test_a_hub_gets_the_next_job_without_fetching_it(start_broker, settings, joi
 
 @pytest.mark.both_modes
 def test_a_hub_follows_things_on_other_nodes(start_cluster, settings, join):
-    nodes = await_format(start_cluster(settings))
+    nodes = start_cluster(settings)
     things = [names_on(node, "heater")[0] for node in nodes]
     topics = set(map(DELTA.format, things))
     follow_and_leave(nodes[0], join, *topics, name="named")
@@ -116,7 +116,7 @@ def test_a_hub_follows_things_on_other_nodes(start_cluster, settings, join):
 
 @pytest.mark.unreplicated
 def test_a_lane_without_a_leader_is_asked_later(start_cluster, settings, join):
-    front, _, absent = await_format(start_cluster(settings))
+    front, _, absent = start_cluster(settings)
     [name], [thing] = names_on(front, "hub"), names_on(absent, "heater")
     follow_and_leave(front, join, DELTA.format(thing), name=name)
     desire(front, thing, 21)

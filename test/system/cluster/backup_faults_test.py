@@ -4,7 +4,7 @@ import contextlib
 import os
 import subprocess
 
-from cluster_actions import await_format, naru
+from cluster_actions import naru
 from narud_server import DEFAULT_SECTIONS, wait_until
 from raw_mqtt import V5
 from replicated_cluster import ReplicatedCluster, await_settled, await_leaders, settled_cluster
@@ -31,7 +31,7 @@ def check_backup(node, directory, found):
 
 
 def test_a_damaged_member_is_left_out(start_cluster, join, found, tmp_path):
-    nodes = damaged, *_ = await_format(start_cluster(sections=DEFAULT_SECTIONS))
+    nodes = damaged, *_ = start_cluster(sections=DEFAULT_SECTIONS)
     marker = send_reports(join, damaged)[2][9_000:9_032]
     await_settled(nodes)
     naru(damaged, "cluster", "backup", tmp_path / "sound")  # Its checkpoint flushes the store.
@@ -52,7 +52,7 @@ def test_a_full_member_is_left_out(servers, join, found, tmp_path):
 
         nodes = stack.enter_context(settled_cluster(True, "", DEFAULT_SECTIONS, prepare)).nodes
         stack.callback(disks[0].close)
-        send_reports(join, await_format(nodes)[0])
+        send_reports(join, nodes[0])
         # Without inodes no copy can begin, however many bytes the node frees.
         disk = os.statvfs(disks[0].path)
         limit = f"remount,nr_inodes={disk.f_files - disk.f_ffree}"

@@ -4,7 +4,7 @@ import contextlib
 
 import pytest
 
-from cluster_actions import await_format, names_on
+from cluster_actions import names_on
 from narud_server import let_pass
 from raft_node import RaftNode
 from raw_mqtt import V5, Kind, keep
@@ -57,7 +57,7 @@ def test_what_is_sent_after_the_restart_is_repeated_after_a_crash(node, join):
 
 
 def test_an_unsent_qos2_message_expires_under_the_next_leader(start_cluster, join):
-    leader, *others = await_format(start_cluster("shards 2"))
+    leader, *others = start_cluster("shards 2")
     local, remote = names_on(leader, "car", 2)
     fill_window(leader, join, local)
     staying, held = fill_window(others[0], join, remote)

@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from cluster_actions import await_format, await_problem, naru, run_naru
+from cluster_actions import await_problem, naru, run_naru
 from command_devices import await_command, send_command, take_commands
 from narud_server import DEFAULT_SECTIONS, naru_binary, wait_until
 from raw_mqtt import V5, keep
@@ -36,7 +36,7 @@ def plan_campaign(node):
 def test_a_cluster_is_restored_with_its_commands_held(
     start_cluster, is_replicated, found, dial, join, tmp_path
 ):
-    first, second, third = await_format(start_cluster(sections=DEFAULT_SECTIONS))
+    first, second, third = start_cluster(sections=DEFAULT_SECTIONS)
     sleepers = Sleepers(dial, first, CARS)
     take_commands(join(first, V5, "van", **keep(V5))).disconnect()
     for command in "unlock", "honk":
@@ -88,7 +88,7 @@ def test_a_cluster_is_restored_with_its_commands_held(
 
 @pytest.mark.unreplicated
 def test_a_damaged_backup_of_a_cluster_restores_nothing(start_cluster, tmp_path):
-    node = await_format(start_cluster())[0]
+    node = start_cluster()[0]
     backup, volume = tmp_path / "backup", tmp_path / "volume"
     naru(node, "cluster", "backup", backup)
     (volume / "lost+found").mkdir(parents=True)

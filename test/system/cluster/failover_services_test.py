@@ -6,7 +6,7 @@ import os
 
 import pytest
 
-from cluster_actions import await_format, lane_of, names_on, naru, number_of
+from cluster_actions import lane_of, names_on, naru, number_of
 from narud_cluster import Cluster
 from narud_server import DEFAULT_SECTIONS, let_pass, wait_until
 from raw_mqtt import V5
@@ -85,7 +85,7 @@ def write_unfinished_files(nodes, join):
 @pytest.mark.both_modes
 @pytest.mark.parametrize("way", ["retired", "drained"])
 def test_a_node_that_leaves_finishes_its_files(way, start_cluster, is_replicated, join, tmp_path):
-    nodes = await_format(start_cluster(sections=f"{DEFAULT_SECTIONS}\n{file_sink(tmp_path)}"))
+    nodes = start_cluster(sections=f"{DEFAULT_SECTIONS}\n{file_sink(tmp_path)}")
     first, _, leaving = nodes
     cars = write_unfinished_files(nodes, join)
     if way == "retired":
@@ -102,7 +102,7 @@ def test_a_node_that_leaves_finishes_its_files(way, start_cluster, is_replicated
 def test_a_restored_unreplicated_cluster_finishes_the_old_files(found, join, tmp_path):
     files = tmp_path / "files"
     sections = f"{DEFAULT_SECTIONS}\n{file_sink(files)}"
-    nodes = await_format(found(Cluster(2, sections=sections)).nodes)
+    nodes = found(Cluster(2, sections=sections)).nodes
     cars = write_unfinished_files(nodes, join)
     naru(nodes[0], "cluster", "backup", tmp_path / "backup")
     for node in nodes:
@@ -117,7 +117,7 @@ def test_a_restored_unreplicated_cluster_finishes_the_old_files(found, join, tmp
 
 
 def test_a_pause_reaches_a_node_without_lanes_or_names_it(three_nodes, tmp_path):
-    drained, first, _ = await_format(three_nodes(file_sink(tmp_path)))
+    drained, first, _ = three_nodes(file_sink(tmp_path))
     number = number_of(drained)
     naru(drained, "drain")
     assert first.api("POST", "/v1/sinks/archive/pause")[1] == {"name": "archive", "paused": True}

@@ -7,7 +7,7 @@ import threading
 
 import pytest
 
-from cluster_actions import await_format, lane_of, naru, number_of
+from cluster_actions import lane_of, naru, number_of
 from narud_server import DEFAULT_SECTIONS, STATE_RULE
 from raw_mqtt import V5
 from replicated_cluster import ReplicatedCluster, await_settled, await_leaders, wipe
@@ -67,7 +67,7 @@ def kept_busy(join, node):
 
 
 def test_reads_backups_failovers_and_refills_have_every_report(found, join, tmp_path):
-    nodes = await_format(found(ReplicatedCluster(3, "shards 2", RULES)).nodes)
+    nodes = found(ReplicatedCluster(3, "shards 2", RULES)).nodes
     await_settled(nodes)
     fleet = Fleet(join, nodes[0])
     with kept_busy(join, nodes[0]):

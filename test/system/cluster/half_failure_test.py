@@ -6,7 +6,7 @@ import os
 import pytest
 
 import bounds
-from cluster_actions import await_format, await_problem, metric, names_on, naru, number_of
+from cluster_actions import await_problem, metric, names_on, naru, number_of
 from command_devices import send_command
 from narud_network import Lan
 from narud_server import wait_until
@@ -57,7 +57,7 @@ def test_a_broadcast_outlives_the_sessions_that_got_it_first(found, dial):
 
 def test_a_refill_stores_a_broadcast_once(found, dial, tmp_path):
     cluster = found(ReplicatedCluster(1, own_lines=["cluster_replicas 3"]))
-    [first] = await_format(cluster.nodes)
+    [first] = cluster.nodes
     await_leaders([first])
     sleepers = Sleepers(dial, first, (f"car{n}" for n in range(100)))
     payload = os.urandom(MEGABYTE // 2)
@@ -82,7 +82,7 @@ def test_a_refill_stores_a_broadcast_once(found, dial, tmp_path):
 def test_one_end_of_a_cut_link_steps_aside(servers, dial):
     with contextlib.closing(Lan(3)) as lan:
         servers.extend(lan.nodes)
-        one, two, third = await_format(lan.start().nodes)
+        one, two, third = lan.start().nodes
         cars = [name for node in lan.nodes for name in names_on(node, "car", 3)]
         sleepers = Sleepers(dial, third, cars)
         changes = metric(third, "naru_leader_changes_total")

@@ -13,7 +13,7 @@ from paho.mqtt.packettypes import PacketTypes
 from paho.mqtt.properties import Properties
 
 from balancer_examples import balanced_cluster
-from cluster_actions import await_format, naru, number_of, run_naru
+from cluster_actions import naru, number_of, run_naru
 from narud_server import naru_binary, wait_until
 from raw_mqtt import V5, V311, Client, Closed, Kind, Will, keep
 from replicated_cluster import await_leaders, await_settled
@@ -121,7 +121,7 @@ def await_way_to(node, port):
 
 def test_a_restart_behind_haproxy_ends_even_without_a_will(start_cars, servers, join, tmp_path):
     with balanced_cluster("haproxy", True, servers, tmp_path) as (cluster, port):
-        nodes = first, second, last = await_format(cluster.nodes)
+        nodes = first, second, last = cluster.nodes
         watcher = join(first, V5, "watcher", **keep(V5))
         watcher.subscribe("gone/#", 1)
         watcher.disconnect()
@@ -168,7 +168,7 @@ def test_a_restart_behind_haproxy_ends_even_without_a_will(start_cars, servers, 
 
 @pytest.mark.both_modes
 def test_clients_with_a_fixed_address_end_the_run(cluster, start_cars):
-    nodes = await_format(cluster.nodes)
+    nodes = cluster.nodes
     await_connections(nodes, 0)
     cars = start_cars([nodes[0].port] * 25 + [nodes[1].port] * 25)
     await_connections(nodes, 50)
@@ -181,7 +181,7 @@ def test_clients_with_a_fixed_address_end_the_run(cluster, start_cars):
 
 
 def test_clients_that_stay_away_end_the_run_and_have_their_wills_published(cluster, join):
-    nodes = await_format(cluster.nodes)
+    nodes = cluster.nodes
     await_connections(nodes, 0)
     watcher = join(nodes[1], V5)
     watcher.subscribe("gone", 1)
@@ -204,7 +204,7 @@ def test_clients_that_stay_away_end_the_run_and_have_their_wills_published(clust
 
 
 def test_one_run_at_a_time_which_stops_with_its_command(cluster, join):
-    nodes = await_format(cluster.nodes)
+    nodes = cluster.nodes
     await_connections(nodes, 0)
     for _ in range(60):
         join(nodes[0], V5)
@@ -220,7 +220,7 @@ def test_one_run_at_a_time_which_stops_with_its_command(cluster, join):
 
 
 def test_a_drain_keeps_its_rate_until_it_is_undone(start_cluster, join):
-    nodes = first, second, third = await_format(start_cluster())
+    nodes = first, second, third = start_cluster()
     for _ in range(60):
         join(third, V5)
     assert first.api("POST", f"/v1/drain?node={number_of(third)}&rate=1")[0] == 202
@@ -245,7 +245,7 @@ def test_a_drain_keeps_its_rate_until_it_is_undone(start_cluster, join):
 
 @pytest.mark.both_modes
 def test_bad_input_is_refused(cluster, is_replicated):
-    node = await_format(cluster.nodes)[0]
+    node = cluster.nodes[0]
     for path in ("drain", "balance"):
         for rate in ("0", "10001", "-1", "fast", ""):
             status, answer = node.api("POST", f"/v1/{path}?rate={rate}")

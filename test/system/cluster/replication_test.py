@@ -6,7 +6,7 @@ import signal
 
 import pytest
 
-from cluster_actions import await_format, groups_on, lane_of, names_on, naru, number_of, restore
+from cluster_actions import groups_on, lane_of, names_on, naru, number_of, restore
 from command_devices import send_command
 from narud_cluster import Cluster, UnreplicatedCluster, free_ports
 from narud_server import DEFAULT_SECTIONS, let_pass, wait_until
@@ -561,7 +561,7 @@ def restart_alone(survivor, lost):
 
 
 def test_a_cursor_skips_nothing_after_a_forced_removal(nodes, join):
-    survivor, *lost = await_format(nodes)
+    survivor, *lost = nodes
     [car] = names_on(survivor, "parked")
     send_command(survivor, car, "undone")
     topic = TELEMETRY.format("car")
@@ -592,7 +592,7 @@ def test_a_cluster_of_drained_nodes_is_not_green(nodes):
 
 @pytest.mark.parametrize("returns_first", [False, True])
 def test_a_returning_node_knows_that_a_rule_was_enabled(nodes, join, returns_first):
-    returning, *others = await_format(nodes)
+    returning, *others = nodes
     naru(returning, "rule", "disable", "telemetry")
     returning.terminate()
     await_leaders(others)
@@ -619,7 +619,7 @@ def test_a_returning_node_knows_that_a_rule_was_enabled(nodes, join, returns_fir
 
 @pytest.mark.long
 def test_the_last_node_waits_for_no_peer_to_confirm_a_disabled_rule(nodes, join):
-    survivor, *lost = await_format(nodes)
+    survivor, *lost = nodes
     naru(survivor, "rule", "disable", "telemetry")
     survivor.terminate()
     restart_alone(survivor, lost)

@@ -5,7 +5,7 @@ import subprocess
 
 import pytest
 
-from cluster_actions import await_format, naru, run_naru
+from cluster_actions import naru, run_naru
 from narud_cluster import cluster_section
 from narud_server import DEFAULT_SECTIONS, Server, narud_binary, wait_until
 from ports import free_port
@@ -22,7 +22,7 @@ def test_a_drill_starts_no_sink_or_bridge_and_contacts_no_node(start_cluster, jo
         target.bind(("127.0.0.1", 0))
         address = f"127.0.0.1:{target.getsockname()[1]}"
         settings = f"api_sink_host {address}"
-        nodes = await_format(start_cluster(settings, DEFAULT_SECTIONS))
+        nodes = start_cluster(settings, DEFAULT_SECTIONS)
         naru(nodes[0], "sinks", "set", "hook", "--kind", "http", "--from", "telemetry",
              f"url=http://{address}/")
         assert join(nodes[0], V5).publish("vehicles/car/telemetry", b"{}", 1).code == 0

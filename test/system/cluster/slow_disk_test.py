@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import bounds
 import pytest
-from cluster_actions import await_format, await_problem, metric, number_of
+from cluster_actions import await_problem, metric, number_of
 from narud_server import DEFAULT_SECTIONS, let_pass, wait_until
 from raw_mqtt import V5, Kind, Missing
 from replicated_cluster import await_leaders, await_settled
@@ -18,7 +18,7 @@ pytestmark = pytest.mark.unsanitized
 
 @pytest.fixture
 def nodes(start_cluster):
-    started = await_format(start_cluster("", DEFAULT_SECTIONS, allow_slow_disks))
+    started = start_cluster("", DEFAULT_SECTIONS, allow_slow_disks)
     yield started
     for node in started:
         delay_syncs(node, 0)

@@ -4,7 +4,7 @@ import signal
 
 import pytest
 
-from cluster_actions import await_format, names_on
+from cluster_actions import names_on
 from narud_server import DEFAULT_SECTIONS, wait_until
 from raw_mqtt import V5, Kind, keep, publish_packet
 from replicated_cluster import await_leaders, pin_leaders
@@ -12,7 +12,7 @@ from replicated_cluster import await_leaders, pin_leaders
 
 @pytest.mark.parametrize("client_id", ["CAR", pytest.param("gateway", marks=pytest.mark.long)])
 def test_a_stalled_node_stores_no_old_report_after_a_newer_one(start_cluster, join, client_id):
-    stalled, other, leader = await_format(start_cluster("shards 1", DEFAULT_SECTIONS))
+    stalled, other, leader = start_cluster("shards 1", DEFAULT_SECTIONS)
     (car,) = names_on(leader, "car")
     client_id, topic = client_id.replace("CAR", car), f"vehicles/{car}/telemetry"
     old = join(stalled, V5, client_id, **keep(V5))

@@ -12,7 +12,7 @@ import time
 
 import pytest
 
-from cluster_actions import await_format, lane_of, names_on, naru, number_of, run_naru
+from cluster_actions import lane_of, names_on, naru, number_of, run_naru
 from http_api import client_of, with_api
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, UnixConnection, naru_binary, wait_until
 from raw_mqtt import V311
@@ -121,7 +121,7 @@ class Fleet:
 
 @pytest.fixture
 def fleet(start_cluster, join):
-    return Fleet(await_format(start_cluster(with_api(), DEFAULT_SECTIONS + STATE_RULE)), join)
+    return Fleet(start_cluster(with_api(), DEFAULT_SECTIONS + STATE_RULE), join)
 
 
 def test_no_answer_is_silently_short_during_a_drain(fleet):
@@ -134,7 +134,7 @@ def test_no_answer_is_silently_short_during_a_drain(fleet):
 
 
 def test_connected_devices_stay_connected_during_a_drain(start_cluster, join):
-    first, drained, _ = await_format(start_cluster())
+    first, drained, _ = start_cluster()
     for car in names_on(drained, "car", 100):
         join(first, V311, car, clean=False, keep_alive=0)
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
@@ -200,7 +200,7 @@ def test_without_a_majority_nothing_looks_empty(fleet):
 
 
 def test_a_waiting_command_outlasts_the_loss_of_its_leader(start_cluster):
-    first, lost, _ = await_format(start_cluster())
+    first, lost, _ = start_cluster()
     [car] = names_on(lost, "car")
     words = ["--socket", first.api_socket, "cmd", "send", car, "lock", "--id", "a", "--wait"]
     pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True}

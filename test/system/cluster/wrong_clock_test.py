@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 
-from cluster_actions import await_format, await_problem, metric, names_on, naru, run_naru
+from cluster_actions import await_problem, metric, names_on, naru, run_naru
 from command_devices import await_command, send_command, take_commands
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, let_pass, wait_until
 from raw_mqtt import V5, keep
@@ -209,7 +209,7 @@ def test_a_member_that_boots_with_a_slow_clock_goes_by_the_cluster(start_cluster
     nodes = start_cluster(
         sections=STATE_RULE, prepare=lambda nodes: clocks.extend(map(SteppedClock, nodes))
     )
-    slow, right, _ = await_format(nodes)
+    slow, right, _ = nodes
 
     def lead():
         return right.status()["node"]["store_time"] - slow.status()["node"]["store_time"]

@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from cluster_actions import await_format, names_on, naru, run_naru
+from cluster_actions import names_on, naru, run_naru
 from command_devices import send_command
 from command_senders import login, with_tokens
 from narud_server import wait_until
@@ -129,7 +129,7 @@ def test_presence_follows_the_changes_of_the_mapping(start_broker, join, tmp_pat
 
 @pytest.mark.slow
 def test_presence_outlasts_the_loss_of_the_leader(start_cluster, join, tmp_path):
-    first, *others = await_format(start_cluster(with_tokens(tmp_path), SECTIONS))
+    first, *others = start_cluster(with_tokens(tmp_path), SECTIONS)
     lamps = [names_on(node, "lamp")[0] for node in (first, *others)]
     hub = connect_hub(join, others[0])
     for name in lamps:

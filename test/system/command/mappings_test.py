@@ -3,7 +3,7 @@
 import json
 
 import pytest
-from cluster_actions import await_format, names_on, naru, run_naru
+from cluster_actions import names_on, naru, run_naru
 from command_devices import await_command, send_command, take_commands
 from command_senders import commands_of, login, with_tokens
 from narud_server import wait_until
@@ -206,7 +206,7 @@ def test_values_cannot_form_a_reserved_topic(own_broker):
 
 
 def test_a_new_leader_does_not_repeat_a_command_and_takes_its_result(start_cluster, join):
-    first, *others = await_format(start_cluster("", SECTIONS))
+    first, *others = start_cluster("", SECTIONS)
     [name] = names_on(first, "plug")
     plug = connect_plug(join, others[0], name)
     switch(others[1], "c", device=name)

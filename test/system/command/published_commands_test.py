@@ -5,7 +5,7 @@ import math
 import subprocess
 
 import pytest
-from cluster_actions import await_format, names_on
+from cluster_actions import names_on
 from command_devices import await_command, reply, report, take_commands
 from command_senders import (
     GRANTS,
@@ -195,7 +195,7 @@ def test_a_sender_has_the_rate_of_an_api_token(start_broker, join, tmp_path):
 
 
 def test_an_id_prevents_a_second_command_after_a_failover(start_cluster, join, tmp_path):
-    first, *others = await_format(start_cluster(with_tokens(tmp_path), SECTIONS))
+    first, *others = start_cluster(with_tokens(tmp_path), SECTIONS)
     [device] = names_on(first, "car")
     assert publish_command(join(first, **login("backend")), device, "c").code == 0
     first.kill9()
@@ -213,7 +213,7 @@ def test_an_id_prevents_a_second_command_after_a_failover(start_cluster, join, t
 
 
 def test_a_persistent_session_gets_the_results_from_every_leader(start_cluster, join, tmp_path):
-    nodes = await_format(start_cluster(with_tokens(tmp_path), SECTIONS))
+    nodes = start_cluster(with_tokens(tmp_path), SECTIONS)
     cars = [take_commands(join(node, V5, names_on(node, "car")[0])) for node in nodes]
     for node in nodes:
         [name] = names_on(node, "app")

@@ -8,7 +8,6 @@ import urllib.request
 import pytest
 from playwright.sync_api import expect
 
-from cluster_actions import await_format
 from dashboard_browser import SECTIONS
 from http_api import ApiClient, audit_records, create_token, with_api
 from identity_providers import CLIENT, Keycloak, NodeProvider
@@ -140,7 +139,7 @@ def test_a_login_outlasts_an_outage_of_the_provider(open_site, provider):
 
 
 def test_another_node_continues_a_login(provider, start_cluster, open_tab):
-    nodes = await_format(start_cluster(with_api(provider.settings), SECTIONS))
+    nodes = start_cluster(with_api(provider.settings), SECTIONS)
     first, second = (ApiClient(node).url for node in nodes[:2])
     provider.start(first, PEOPLE, lifetime=1)
     for url in first, second:

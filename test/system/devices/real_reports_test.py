@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from cluster_actions import await_format, names_on
+from cluster_actions import names_on
 from command_devices import take_commands
 from guarded_cars import publish, verdict
 from narud_server import wait_until
@@ -58,7 +58,7 @@ def test_a_batch_is_merged_in_the_order_of_measurement(broker, car, length):
 
 
 def test_the_last_fix_survives_a_failover(start_cluster, join):
-    leader, *others = await_format(start_cluster("", BROKER_SECTIONS))
+    leader, *others = start_cluster("", BROKER_SECTIONS)
     client = take_commands(join(others[0], V5, *names_on(leader, "car")))
     fix = drive_into_garage(others[0], client, 60)
     leader.kill9()

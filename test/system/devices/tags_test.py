@@ -4,7 +4,6 @@ import urllib.parse
 
 import pytest
 
-from cluster_actions import await_format
 from command_devices import await_command, report, send_command, take_commands
 from http_api import client_of, run_naru, with_api
 from raw_mqtt import V5
@@ -167,7 +166,7 @@ def test_a_page_tests_a_bounded_number_of_devices(start_broker):
 
 def test_tags_and_command_limits_hold_on_each_node_and_after_a_failover():
     with settled_cluster(True, with_api("shards 1")) as cluster:
-        nodes = await_format(cluster.nodes)
+        nodes = cluster.nodes
         assert import_fleet(nodes[1], 120)["unknown"] == 120
         for number, node in enumerate(nodes):
             set_tags(node, "fleet00001", **{f"node{number}": "yes"})

@@ -4,7 +4,7 @@ import contextlib
 import os
 
 import pytest
-from cluster_actions import await_format, await_links, await_problem, naru, restore
+from cluster_actions import await_links, await_problem, naru, restore
 from narud_server import DEFAULT_SECTIONS, let_pass, wait_until
 from replicated_cluster import await_settled, await_leaders, pin_leaders
 from small_disk import SmallDisk
@@ -20,7 +20,7 @@ def test_downtime_goes_by_more_than_one_clock(start_cluster):
     clocks = []
     nodes = start_cluster("downtime_counts always", DEFAULT_SECTIONS,
                           lambda nodes: clocks.extend(map(SteppedClock, nodes)))
-    assert send_reports(await_format(nodes)[0], REPORTS, cars=100) == REPORTS
+    assert send_reports(nodes[0], REPORTS, cars=100) == REPORTS
 
     def months_after_restart(count):
         for node in nodes[:count]:

@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 
-from cluster_actions import await_format, naru, restore
+from cluster_actions import naru, restore
 from command_devices import await_command, send_command, take_commands
 from guarded_cars import publish
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, wait_until
@@ -31,7 +31,7 @@ def await_held(node, count):
 @pytest.mark.long
 @pytest.mark.parametrize("third", ["", "cluster_witness true"], ids=["replicas", "witness"])
 def test_restored_replicas_hold_their_commands_once(found, join, tmp_path, third):
-    nodes = await_format(found(ReplicatedCluster(own_lines=["", "", third])).nodes)
+    nodes = found(ReplicatedCluster(own_lines=["", "", third])).nodes
     await_settled(nodes)
     take_commands(join(nodes[0], V5, "car0", **keep(V5))).disconnect()
     for number in 2, 1, 0:  # A witness can send no snapshot, so its backup is the oldest.
@@ -58,7 +58,7 @@ def test_restored_replicas_hold_their_commands_once(found, join, tmp_path, third
 
 @pytest.mark.long
 def test_commands_are_held_only_if_most_logs_are_torn(start_cluster):
-    nodes = await_format(start_cluster())
+    nodes = start_cluster()
 
     def tear_logs(count):
         for node in nodes:

@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from cluster_actions import await_format, metric, naru, restore, run_naru
+from cluster_actions import metric, naru, restore, run_naru
 from narud_server import ROOT, naru_binary, wait_until
 from raw_mqtt import V5
 
@@ -82,7 +82,7 @@ def test_an_unreadable_directory_is_a_warning(start_broker, tmp_path):
 
 
 def test_any_node_continues_the_backups_of_a_cluster(start_cluster, tmp_path):
-    nodes = await_format(start_cluster(f"backup_directory {tmp_path}"))
+    nodes = start_cluster(f"backup_directory {tmp_path}")
     wait_until(lambda: all(node.status()["health"] == "green" for node in nodes), 60)
     first, _ = back_up(nodes[0], tmp_path, 1, "cluster")
     assert not any(each.startswith("a backup") for each in nodes[0].status()["warnings"])

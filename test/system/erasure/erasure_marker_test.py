@@ -9,7 +9,7 @@ import time
 import duckdb
 import pytest
 
-from cluster_actions import await_format, naru
+from cluster_actions import naru
 from command_devices import await_command, reply, report, send_command, take_commands
 from kafka_checks import await_drained
 from narud_server import DEFAULT_SECTIONS, ROOT, STATE_RULE, let_pass, wait_until
@@ -236,7 +236,6 @@ def test_the_times_survive_a_crash_and_spare_the_next_rental(start_broker, join)
 @pytest.mark.long
 def test_each_leader_searches_its_lanes(start_cluster, join):
     nodes = start_cluster("", TIMED_STATE)
-    await_format(nodes)
     times = play_two_rentals(nodes[0], join)
     start = now()
     for number in range(9):

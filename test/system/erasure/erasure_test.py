@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from cluster_actions import await_format, lane_of, naru, restore, run_naru
+from cluster_actions import lane_of, naru, restore, run_naru
 from file_search import files_with
 from http_api import client_of, with_api
 from kafka_checks import await_drained
@@ -233,7 +233,6 @@ def test_a_doubtful_request_erases_nothing(broker, join):
 @pytest.mark.long
 def test_the_bytes_leave_every_replica_also_one_that_was_down(start_cluster, join):
     nodes = start_cluster("", BROKER_SECTIONS)
-    await_format(nodes)
     leave_traces(nodes[0], join)
     before = of_neighbor(nodes[0])
     wait_until(lambda: all(files_with(node, SECRET) for node in nodes))
@@ -255,7 +254,6 @@ def test_the_bytes_leave_every_replica_also_one_that_was_down(start_cluster, joi
 @pytest.mark.unreplicated
 def test_an_erasure_moves_with_its_lane(start_cluster, join):
     nodes = start_cluster("", BROKER_SECTIONS)
-    await_format(nodes)
     leave_traces(nodes[0], join)
     before = of_neighbor(nodes[0])
     home = nodes[0].get(f"/v1/lanes?of={CAR}")["lanes"][0]["node"]
@@ -291,7 +289,6 @@ def test_the_bytes_leave_the_logs_of_a_witness(found, join):
 @pytest.mark.both_modes
 def test_scrubs_beside_writes_keep_all_other_records(start_cluster, join):
     nodes = start_cluster("write_buffer 2097152", DEFAULT_SECTIONS + STATE_RULE)
-    await_format(nodes)
     client, kept = join(nodes[0]), []
     for round_number in range(8):
         for _ in range(100):

@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from cluster_actions import await_format, names_on
+from cluster_actions import names_on
 from command_devices import take_commands
 from guarded_cars import publish, verdict
 from narud_server import STATE_RULE, wait_until
@@ -211,7 +211,7 @@ def test_values_stay_unfit_after_a_crash(own_broker, join):
 
 
 def test_values_stay_unfit_after_a_failover(start_cluster, join):
-    leader, *others = await_format(start_cluster("", STATE_RULE))
+    leader, *others = start_cluster("", STATE_RULE)
     client = spoil(take_commands(join(others[0], V5, *names_on(leader, "car"))))
     leader.kill9()
     await_leaders(others)

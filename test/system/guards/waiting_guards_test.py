@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from cluster_actions import await_format, names_on, naru
+from cluster_actions import names_on, naru
 from command_devices import UNLOCK, await_command, send_command, take_commands
 from narud_server import STATE_RULE, let_pass, wait_until
 from raw_mqtt import V5, Kind, keep, let_quiet
@@ -166,7 +166,7 @@ def test_the_limits_of_waiting(broker):
 
 
 def test_a_campaign_waits_across_a_failover(start_cluster, join):
-    leader, *others = await_format(start_cluster("", STATE_RULE))
+    leader, *others = start_cluster("", STATE_RULE)
     names = names_on(leader, "car", 2)
     cars = [take_commands(join(others[0], V5, name, **options))
             for name, options in zip(names, [keep(V5), {}], strict=True)]

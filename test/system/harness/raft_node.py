@@ -2,7 +2,6 @@
 
 import os
 
-from cluster_actions import await_format
 from narud_cluster import cluster_section
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, Server
 from ports import free_port
@@ -22,7 +21,7 @@ class RaftNode(Server):
 
     def wait_for_ports(self):
         super().wait_for_ports()
-        await_leaders(await_format([self]))
+        await_leaders([self])
         return self
 
 

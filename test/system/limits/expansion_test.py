@@ -7,7 +7,7 @@ import time
 import pytest
 
 import bounds
-from cluster_actions import await_format, names_on
+from cluster_actions import names_on
 from command_devices import take_commands
 from guarded_cars import verdict
 from raw_mqtt import V5, Kind, publish_packet
@@ -83,7 +83,7 @@ def test_compression_times_burst_stays_within_the_memory_limit(start_broker, joi
 @pytest.mark.measures
 @pytest.mark.long
 def test_expanded_bytes_count_while_they_wait_for_another_node(start_cluster, join):
-    front, leader, _ = nodes = await_format(start_cluster("shards 1", SECTIONS))
+    front, leader, _ = nodes = start_cluster("shards 1", SECTIONS)
     clients = [join(front) for _ in range(300)]
     for client, name in zip(clients, names_on(leader, "car", 300), strict=True):
         send_burst(client, f"logs/{name}", LOG, 1)

@@ -2,7 +2,6 @@
 
 import pytest
 
-from cluster_actions import await_format
 from http_api import run_naru
 from narud_server import wait_until
 
@@ -85,7 +84,6 @@ def test_nodes_compare_schemas_and_catch_up_on_many(start_cluster, state_after):
 
     # The fixture waits for green, so different paths do not count as a difference.
     first, _, odd = nodes = start_cluster("", "", prepare)
-    await_format(nodes)
     write_schema(odd.directory, "kmh")
     assert odd.api("POST", "/v1/config/reload")[0] == 200
     wait_until(lambda: "rule r" in str(first.status()["problems"]), 30, "the difference")

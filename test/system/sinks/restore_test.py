@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 
-from cluster_actions import await_format, naru, restore
+from cluster_actions import naru, restore
 from kafka_checks import await_drained, await_state, send, sink
 from narud_server import wait_until
 from replicated_cluster import ReplicatedCluster, await_leaders, await_settled
@@ -74,7 +74,7 @@ def test_a_redrive_after_a_restore_of_all_nodes_is_delivered(kind: str, destinat
     sections = target.sections(stream=STREAM.replace("${topic[1]}", "${vin}"))
     nodes = found(ReplicatedCluster(sections=sections)).nodes
     await_settled(nodes)
-    first = await_format(nodes)[0]
+    first = nodes[0]
     join(first).publish("report/a", '{"n": 0}', 1)
     dead_letters(first, 1)
     for number, node in enumerate(nodes):

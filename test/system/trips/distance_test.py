@@ -5,7 +5,6 @@ import time
 
 import pytest
 
-from cluster_actions import await_format
 from http_api import ApiClient, client_of, run_naru, with_api
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, wait_until
 from stepped_clock import SteppedClock
@@ -156,7 +155,7 @@ def test_retention_cuts_a_range(start_broker, join):
 
 
 def test_every_node_keeps_a_token_to_its_device_and_times(start_cluster, join):
-    nodes = await_format(start_cluster(with_api(), SECTIONS))
+    nodes = start_cluster(with_api(), SECTIONS)
     car = Car(nodes[0], join(nodes[0]))
     car.send(car.go(2, 0) + car.go(10) + car.go(40, 0))
     begin = car.now

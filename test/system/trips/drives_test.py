@@ -7,7 +7,6 @@ import time
 
 import pytest
 
-from cluster_actions import await_format
 from drive_model import DEFINITIONS, MARGIN_M, TRIP, Map, Plane, results
 from narud_server import wait_until
 from raw_mqtt import Client, Closed, Kind
@@ -160,7 +159,7 @@ def test_drives_give_the_events_of_the_model(start_cluster, tmp_path, cars, kill
     features = make_zones(plane, choices)
     zones, yesterday = Map(plane, features), (int(time.time()) - 2 * 86_400) * 1000
     drives = {f"car-{number}": make_drive(zones, choices, yesterday) for number in range(cars)}
-    nodes = await_format(start_cluster("shards 2", sections_of(features, tmp_path)))
+    nodes = start_cluster("shards 2", sections_of(features, tmp_path))
     define_trip(nodes, speed="speed")
     rent(nodes[0], drives, "first")
     deliver(nodes, {car: each.before for car, each in drives.items()}, 0, choices)

@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from cluster_actions import await_format, naru
+from cluster_actions import naru
 from http_api import client_of, with_api
 from narud_server import DEFAULT_SECTIONS, STATE_RULE
 
@@ -69,7 +69,7 @@ def test_a_backend_lists_and_ends_an_open_trip(fleet):
 
 
 def test_open_trips_are_listed_and_ended_through_any_node(start_cluster, join):
-    nodes = await_format(start_cluster("shards 2", f"{SECTIONS}\ntrip drive\nbegin speed > 5\n"))
+    nodes = start_cluster("shards 2", f"{SECTIONS}\ntrip drive\nbegin speed > 5\n")
     fleet, cars = Fleet(nodes[0], join), [f"car-{number:02}" for number in range(12)]
     for car in cars:
         fleet.report(0, 60, 0, car)

@@ -6,7 +6,6 @@ An action changes the broker and the model alike, and takes its random choices f
 
 import functools
 
-from cluster_actions import await_format
 from fleet_clients import PASSWORD, next_millisecond
 from fleet_driver import GUARD_AGE_SECONDS
 from fleet_model import ALERTS, DEPOT, Command, merge
@@ -36,7 +35,6 @@ def set_up(fleet):
     acl = ["readwrite vehicles/%u/#", "readwrite $aws/things/%u/#"]
     fleet.define("ca/templates", "device", acl=acl)
     fleet.create_token("reader", "admin")
-    await_format(fleet.site.nodes)
     fleet.define("zones", "depot", geojson=DEPOT, margin_m=30)
     fleet.define("trips", "drive", begin="ignition = true")
     fleet.define("mappings", "plugs", match=["plug*"], topic="cmnd/${device}")

@@ -4,7 +4,6 @@ import random
 
 import pytest
 
-from cluster_actions import await_format
 from command_devices import take_commands
 from guarded_cars import publish, verdict
 
@@ -24,7 +23,6 @@ def move(car, metres_outside):
 
 @pytest.fixture
 def car(broker, join):
-    await_format([broker])
     put(broker, "/v1/zones/depot", {"geojson": DEPOT, "margin_m": 30})
     return take_commands(join(broker))
 

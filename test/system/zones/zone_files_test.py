@@ -5,7 +5,7 @@ import math
 
 import pytest
 
-from cluster_actions import await_format, run_naru
+from cluster_actions import run_naru
 from narud_server import STATE_RULE, wait_until
 
 
@@ -61,7 +61,7 @@ def test_a_sliver_is_repaired_and_a_bow_tie_is_refused(start_broker, join, tmp_p
 
 
 def test_a_file_of_megabytes_reaches_every_node(start_cluster, join, tmp_path):
-    nodes = await_format(start_cluster("", STATE_RULE))
+    nodes = start_cluster("", STATE_RULE)
     angles = [2 * math.pi * step / 60_000 for step in range(60_000)]
     ring = [[127 + math.cos(each) / 4, 37 + math.sin(each) / 4] for each in angles]
     define_park(nodes[1], join, tmp_path / "city.json", collection(ring, name="Park"))
