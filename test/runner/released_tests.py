@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Run the system tests of supported releases, unchanged, against the programs in build/release.
 
     test/runner/released_tests.py [--workers N] [--release 0.5.0]... [PATH...]

@@ -87,7 +87,7 @@ def without_new_fields(now, then):
     if isinstance(now, dict) and isinstance(then, dict):
         return {name: without_new_fields(now[name], then[name]) for name in then if name in now}
     if isinstance(now, list) and isinstance(then, list) and len(now) == len(then):
-        return list(map(without_new_fields, now, then))
+        return list(map(without_new_fields, now, then, strict=True))
     return now
 
 
