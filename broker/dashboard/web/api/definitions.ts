@@ -19,10 +19,7 @@ export async function readDefinition(url: string): Promise<Current> {
 }
 
 /** Fails unless the definition still has this version. Version 0 means that it does not exist. */
-export async function putDefinition(
-  url: string,
-  body: object,
-  version: number): Promise<void> {
+export async function putDefinition(url: string, body: object, version: number): Promise<void> {
   await call("PUT", `${url}?if_version=${version}`, body);
 }
 

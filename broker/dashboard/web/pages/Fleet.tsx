@@ -98,9 +98,7 @@ export function Fleet(): VNode {
         {view !== "map" && (
           <DeviceList selection={selection} chosenTags={namesOf(tags)} alerts={alerts} />
         )}
-        {view !== "list" && (
-          <FleetMap selection={selection} alerts={alerts} />
-        )}
+        {view !== "list" && <FleetMap selection={selection} alerts={alerts} />}
       </div>
     </>
   );

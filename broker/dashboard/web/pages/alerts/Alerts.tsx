@@ -77,11 +77,7 @@ function Inbox() {
           <option key={name}>{name}</option>
         ))}
       </select>
-        <Choice
-          label="Acknowledgement"
-          options={states}
-          value={acknowledged}
-          set={setAcknowledged} />
+      <Choice label="Acknowledgement" options={states} value={acknowledged} set={setAcknowledged} />
     </>
   );
   return <OpenAlerts limit={25} alert={alert} acknowledged={acknowledged} tools={tools} />;
