@@ -156,14 +156,14 @@ std::optional<StopObstacle> find_stop_obstacle(const ReplicationStatus& status,
     return StopObstacle{lost.empty() ? conflict : lost, conflict, false};
   }
   if (!lost.empty()) {
-    const std::string cause = counts_drained ? explain_lost_majority(status, members, self) : "";
+    const std::string cause = explain_lost_majority(status, members, self);
     return StopObstacle{lost, lost + cause, awaits_only_replicas(status, self)};
   }
   // The cluster log orders the drains. A node that has applied its own knows every earlier one, so
   // of two drains that begin together, at least one sees the other.
   const bool is_recorded =
       self != 0 && self <= status.roles.size() && status.roles[self - 1u].is_draining;
-  if (!counts_drained || !status.is_draining || is_recorded) return std::nullopt;
+  if (!status.is_draining || is_recorded) return std::nullopt;
   const std::string unrecorded = "the cluster log has not recorded this drain yet";
   return StopObstacle{unrecorded, unrecorded, status.has_majority};
 }
