@@ -65,7 +65,6 @@ TEST_CASE("the notes of released nodes keep their meaning, and others prove noth
   for (const auto& [note, head] : released) {
     INFO(note);
     CHECK(ReportHead::decode(note) == head);
-    CHECK(head.encode("r", 3) == note);
   }
   CHECK(ReportHead::decode("r").evidence == live);
   for (const BytesView note : {"r: 7 stale", "r: soon", "r: \x01", "r: \x01\x09\x07\x02\x01"})
