@@ -4,10 +4,11 @@ import contextlib
 import json
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from aws_fleet import PACKAGES, Thing, device_port, https, iotidentity, iotshadow, rejection
+from aws_fleet import PACKAGES, Thing, device_port, https, iotidentity, iotshadow, mqtt5, rejection
 from bounds import HANG_SECONDS
 from certificates import Authority
 from cluster_actions import lane_of, naru, number_of
@@ -102,7 +103,18 @@ def test_the_sdk_reads_each_rejection(broker, ca, claim, connect, unique):
     for thing, wrong in ((claimant, "x" + token[1:]), (stranger, token)):
         assert code_of(register, thing, wrong, free) == (400, "InvalidCertificateOwnershipToken")
     car = connect(broker, ca.issue(broker, unique("car")))
-    wait_until(lambda: code_of(create_from, car, "x") == (429, "Throttled"), 30, "the code 429")
+
+    def code_beside_other_requests():
+        """The SDK alone stays within the broker's rate, so plain publishes use it up."""
+        other = mqtt5.PublishPacket(b"{}", mqtt5.QoS.AT_LEAST_ONCE,
+                                    topic="$aws/provisioning-templates/car/provision/json")
+        with ThreadPoolExecutor() as pool:
+            code = pool.submit(code_of, create_from, car, "x")
+            while not code.done():
+                car.mqtt.publish(other).result(HANG_SECONDS)
+        return code.result()
+
+    wait_until(lambda: code_beside_other_requests() == (429, "Throttled"), 30, "the code 429")
 
 
 def test_a_device_renews_only_its_own_certificate(broker, ca, connect, unique):

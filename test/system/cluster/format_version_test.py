@@ -23,7 +23,7 @@ def test_a_new_cluster_and_a_node_that_joins_begin_at_its_format(found, kind, se
 
 def test_the_members_show_one_behaviour_and_their_own_options(found):
     [node] = found(Cluster(1, "behaviour 0.4")).nodes
-    wait_until(lambda: node.get("/v1/nodes")["nodes"][0].get("behaviour_option") == "0.4", 30)
+    assert node.get("/v1/nodes")["behaviour_option"] == "0.4"
     assert node.get("/v1/nodes")["behaviour"] == node.status()["behaviour"] == "0.5"
 
 

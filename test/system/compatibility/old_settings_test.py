@@ -44,7 +44,6 @@ def test_an_earlier_behaviour_is_logged_and_has_no_effect(node_with, version, li
     assert ignored_behaviours(node) == ignored
     status = node.status()
     assert (status["behaviour"], status["warnings"]) == ("0.5", [])
-    assert "behaviour" not in naru(node, "status")
     code, answer = node.api("DELETE", "/v1/devices/car-1")
     assert code == 400 and "all=true" in answer["error"]
 

@@ -614,7 +614,8 @@ def test_swupdate_installs_only_a_signed_image_for_an_agent_without_root(car, ex
     assert not run_service(car, example)
     state, result = car.outcome("3")
     assert (state, result["version"], partition.exists()) == ("failed", "1", False)
-    assert "Image invalid or corrupted" in result["output"]
+    # SWUpdate prints this before it closes the image's socket. It can exit before later lines.
+    assert "Authentication of all signatures failed" in result["output"]
 
     car.roll_out("2", make_swu(tmp_path / "2", partition, signer))
     assert run_service(car, example)
