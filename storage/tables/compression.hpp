@@ -6,6 +6,7 @@
 // Pure functions. Any thread.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include "storage/base/bytes.hpp"
 

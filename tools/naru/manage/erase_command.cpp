@@ -19,7 +19,7 @@ struct EraseOptions {
 
 std::string describe_erasure(const Json& answer) {
   std::string text;
-  const Json counts = answer.at("erased");
+  const Json& counts = answer.at("erased");
   for (const auto& [kind, count] : counts.items()) {
     if (count != 0) text += "  " + kind + ": " + cell(count) + "\n";
   }
