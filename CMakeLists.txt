@@ -33,6 +33,9 @@ find_library(CCTZ_LIBRARY cctz REQUIRED)
 find_library(PUGIXML_LIBRARY pugixml REQUIRED)
 find_library(PQ_LIBRARY pq REQUIRED)
 
+# A libstdc++ that was built for an old glibc times a condition variable by the wall clock. A clock
+# that is set back would then delay a commit by as much.
+add_compile_definitions(_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1)
 add_compile_options(-Wall -Wextra -Wshadow -Wconversion)
 if(NARU_WERROR)
   add_compile_options(-Werror)
