@@ -4,7 +4,9 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include <array>
 #include <cstdlib>
+#include <tuple>
 
 #include "storage/base/byte_reader.hpp"
 #include "storage/base/byte_writer.hpp"
@@ -72,7 +74,12 @@ void PageFile::release(Slot slot) {
   const std::lock_guard lock{mutex_};
   if (--holders_[slot] != 0) return;
   free_.push_back(slot);
-  if (free_.size() != holders_.size()) return;
+  if (free_.size() != holders_.size()) {
+    // The page may have data that was erased. A failure leaves it until the slot is used again.
+    static constexpr std::array<char, slot_bytes> zeros{};
+    std::ignore = ::pwrite(file_, zeros.data(), zeros.size(), offset_of_slot(slot));
+    return;
+  }
   ::close(std::exchange(file_, -1));
   holders_ = std::vector<std::uint32_t>{};
   free_ = std::vector<Slot>{};

@@ -2,7 +2,7 @@
 //
 // PageFile is a PageStore in a file without a name. The file is created with the first page and
 // closed with the last, and is never synced. Each page has a checksum. A page that cannot be read
-// ends the process, whose next start rebuilds what the pages held.
+// ends the process, whose next start rebuilds what the pages held. A released page is overwritten.
 //
 // File IO, on any thread. It needs up to 8 bytes of memory for each page.
 #pragma once

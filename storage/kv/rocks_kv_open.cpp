@@ -215,6 +215,8 @@ rocksdb::DBOptions db_options(const RocksOptions& options, const Sizes& sizes) {
   db.stats_dump_period_sec = 0;
   db.stats_persist_period_sec = 0;
   db.bytes_per_sync = mebibyte;
+  db.writable_file_max_buffer_size =
+      std::clamp<std::size_t>(sizes.write_buffers / 8, 256 << 10, mebibyte);
   db.max_manifest_file_size =
       std::clamp<std::uint64_t>(sizes.write_buffers / 4, mebibyte, 16 * mebibyte);
   db.manifest_preallocation_size = std::min<std::size_t>(sizes.write_buffers / 32, 4 * mebibyte);
@@ -288,7 +290,7 @@ Result<std::unique_ptr<RocksKv>> RocksKv::open(const RocksOptions& options) {
   parts->file_system = std::make_shared<SpareFileSystem>(system, options.directory, sizes.spare);
   parts->env = rocksdb::NewCompositeEnv(parts->file_system);
   parts->write_buffers = std::make_shared<rocksdb::WriteBufferManager>(sizes.write_buffers);
-  parts->cache = rocksdb::NewLRUCache(options.cache_bytes);
+  parts->cache = rocksdb::NewLRUCache(std::min(options.cache_bytes, sizes.write_buffers));
   parts->upkeep.on_read_error = options.on_read_error;
   parts->filter = options.filter;
 
