@@ -40,6 +40,10 @@ ApiStreamUse stream_use_of(const DefinitionSet& definitions) {
   return use;
 }
 
+std::string more_than(std::size_t limit) {
+  return "there would be more than " + std::to_string(limit) + "; delete one first";
+}
+
 // Adds definitions to one configuration.
 class DefinitionMerger {
  public:
@@ -60,7 +64,7 @@ class DefinitionMerger {
     if (has_stream(name)) return conflicts_.push_back(conflict_with_file(kind, name));
     if (!stream) add_problem(kind, name, {Errc::invalid, stream.error().text});
     if (config_.streams.size() >= limits::streams)
-      add_excess(kind, name, "there are too many streams");
+      add_excess(kind, name, more_than(limits::streams));
     config_.streams.push_back(stream ? *stream : stream_that_keeps_all(name));
   }
 
@@ -71,7 +75,7 @@ class DefinitionMerger {
         parsed.section ? fault_of(*parsed.section) : parsed.section.error().text;
     if (!fault.empty()) add_problem(kind, name, {Errc::invalid, fault});
     RuleConfig rule = fault.empty() ? *parsed.section : outline_rule(name, parsed.json, fault);
-    if (config_.rules.size() >= limits::rules) add_excess(kind, name, "there are too many rules");
+    if (config_.rules.size() >= limits::rules) add_excess(kind, name, more_than(limits::rules));
     if (rule.schema.compiled) {
       schema_bytes_ += parsed.json.size();
       if (schema_bytes_ > all_schemas_bytes_max)
@@ -123,8 +127,7 @@ class DefinitionMerger {
     if (!mapping) return add_problem(kind, name, {Errc::invalid, mapping.error().text});
     if (const auto fault = find_mapping_fault(*mapping, config_))
       return add_problem(kind, name, {Errc::invalid, fault->text});
-    if (config_.mappings.size() >= mappings_max)
-      add_excess(kind, name, "there are too many mappings");
+    if (config_.mappings.size() >= mappings_max) add_excess(kind, name, more_than(mappings_max));
     config_.mappings.push_back(*mapping);
   }
 

@@ -65,7 +65,7 @@ const std::vector<OptionRow<StreamConfig>>& stream_options() {
   static const std::vector<OptionRow<StreamConfig>> rows = {
     option<&StreamConfig::retention>({.key = "retention", .type = duration, .default_text = "48h", .min = 1000, .max = 100 * year_millis, .help = "How long a record is kept. Setting the system clock does not expire records."}),
     option<&StreamConfig::retention_bytes>({.key = "retention_bytes", .type = bytes, .default_text = "0", .max = 1LL << 50, .help = "Maximum size of the stream; the oldest records are removed first. Counts keys and messages before compression. 0 for no limit."}),
-    option<&StreamConfig::keys_max>({.key = "keys_max", .type = integer, .default_text = "1000000", .min = 1, .max = 1'000'000'000, .unit = "keys", .help = "Approximate maximum of distinct keys: each of the 256 lanes gets an equal share, at least two. A key with no records left is evicted when its slot is needed. Records with further keys become dead letters."}),
+    option<&StreamConfig::keys_max>({.key = "keys_max", .type = integer, .default_text = "1000000", .min = 1, .max = 1'000'000'000, .unit = "keys", .help = "Approximate maximum of distinct keys: each of the 256 lanes gets an equal share, at least two. A key with no records left can be forgotten. Records with further keys become dead letters."}),
   };
   return rows;
 }

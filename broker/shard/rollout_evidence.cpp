@@ -9,13 +9,14 @@ namespace {
 
 const CommandRow* find_successor(const Ledger& ledger, const CommandRow* command) {
   if (command == nullptr || command->group.empty()) return nullptr;
-  const CommandRow* successor = nullptr;
-  for (const CommandRow* const row : ledger.of(command->device, SIZE_MAX)) {
-    if (row->group == command->group && row->created_at > command->created_at &&
-        state_of(*row) <= CommandState::succeeded)
-      successor = row;
-  }
-  return successor;
+  std::pair<WallMillis, Bytes> newest;
+  ledger.each_of(command->device, [&](const CommandRow& row) {
+    if (row.group == command->group && row.created_at > command->created_at &&
+        state_of(row) <= CommandState::succeeded)
+      newest = std::max(newest, {row.created_at, row.id});
+    return true;
+  });
+  return newest.second.empty() ? nullptr : ledger.find(command->device, newest.second);
 }
 
 }  // namespace

@@ -7,7 +7,7 @@ namespace naru::broker {
 
 namespace {
 constexpr WallMillis time_mark_every = 60'000;
-constexpr std::size_t time_marks_max = 512;
+constexpr std::size_t time_marks_max = 128;
 }  // namespace
 
 StreamLane::Place StreamLane::reserve(BytesView key, std::uint64_t floor) {
@@ -39,21 +39,23 @@ void StreamLane::rewind() {
   is_forgetting_ = false;
 }
 
-std::optional<storage::StreamMarked> StreamLane::forget_keys(BytesView stream, std::uint64_t most) {
-  if (all_needed_ == first_) return std::nullopt;
-  storage::StreamMarked forgetting = mark(stream, most);
-  bool is_any = false;
+std::optional<storage::StreamMarked> StreamLane::forget_keys(BytesView stream, std::uint64_t most,
+                                                             std::size_t spare) {
+  const std::uint64_t before = std::max(first_, reserved_first_);
+  if (all_needed_ == before) return std::nullopt;
+  std::size_t gone = 0;
+  std::uint64_t highest = forgotten_sequence_;
   for (const auto& [key, sequence] : keys_) {
-    if (!sequence.is_gone(first_)) continue;
-    is_any = true;
-    forgetting.forgotten_sequence = std::max(forgetting.forgotten_sequence, sequence.applied);
+    if (!sequence.is_gone(before)) continue;
+    ++gone;
+    highest = std::max(highest, sequence.applied);
   }
-  if (!is_any) {
-    all_needed_ = first_;
-    return std::nullopt;
-  }
-  std::erase_if(forgetting.keys, [&](const auto& each) { return each.last < first_; });
-  forgetting.forgotten_before = first_;
+  if (gone == 0) all_needed_ = before;
+  if (gone <= spare) return std::nullopt;
+  storage::StreamMarked forgetting = mark(stream, most);
+  std::erase_if(forgetting.keys, [&](const auto& each) { return each.last < before; });
+  forgetting.forgotten_sequence = highest;
+  forgetting.forgotten_before = before;
   is_forgetting_ = true;
   return forgetting;
 }
@@ -84,14 +86,14 @@ void StreamLane::apply(Place place, BytesView key, std::size_t message_bytes,
 
 // Beyond the limit, the older half of the marks loses the one with the closest neighbours.
 void StreamLane::add_time_mark(TimeMark mark) {
-  times_.push_back(mark);
-  if (times_.size() <= time_marks_max) return;
+  if (times_.size() < time_marks_max) return times_.push_back(mark);
   const auto width = [](auto at) { return at[1].offset - at[-1].offset; };
   auto closest = times_.begin() + 1;
   for (auto at = closest; at != times_.begin() + time_marks_max / 2; ++at) {
     if (width(at) < width(closest)) closest = at;
   }
   unmarked_end_ = std::max(unmarked_end_, times_.erase(closest)->offset);
+  times_.push_back(mark);
 }
 
 void StreamLane::apply(const storage::StreamTrimmed& trim) {
@@ -100,7 +102,8 @@ void StreamLane::apply(const storage::StreamTrimmed& trim) {
   runs_.trim(first_);
   dates_.trim(first_);
   spans_.trim(first_);
-  while (times_.size() > 1 && times_[1].offset <= first_) times_.pop_front();
+  const auto later = std::ranges::upper_bound(times_, first_, {}, &TimeMark::offset);
+  if (later != times_.begin()) times_.erase(times_.begin(), std::prev(later));
 }
 
 void StreamLane::apply(const storage::StreamMarked& mark) {
@@ -112,6 +115,7 @@ void StreamLane::apply(const storage::StreamMarked& mark) {
   forgotten_sequence_ = std::max(forgotten_sequence_, mark.forgotten_sequence);
   if (mark.forgotten_before != 0) {
     erase_if(keys_, [&](const auto& key) { return key.second.is_gone(mark.forgotten_before); });
+    keys_.rehash(0);
     is_forgetting_ = false;
   }
   if (!std::exchange(is_trimmed_, false) && mark.offset <= applied_) return;
@@ -198,9 +202,21 @@ storage::StreamMarked StreamLane::mark(BytesView stream, std::uint64_t most) con
   return mark;
 }
 
+std::size_t StreamLane::memory() const {
+  std::size_t bytes = sizeof(*this) + keys_.bucket_count() * sizeof(TextMap<Sequence>::value_type) +
+                      times_.capacity() * sizeof(TimeMark) + dates_.memory() +
+                      spans_.all().capacity() * sizeof(RecordSpan);
+  for (const auto& [key, sequence] : keys_) bytes += key.size();
+  return bytes;
+}
+
 storage::StreamSized StreamLane::sizes(BytesView stream) const {
-  const std::uint64_t first_date = dates_.start_of(reserved_first_);
-  return {Bytes{stream}, spans_.all(), first_date > dates_.first(end()) ? first_date : 0};
+  // The store keeps each deleted range in memory until a compaction drops it. A quiet lane
+  // therefore erases its dates only every so many records, and when it becomes empty.
+  constexpr std::uint64_t step = 64;
+  const std::uint64_t first_date = dates_.start_of(reserved_first_), known = dates_.first(end());
+  const bool is_due = reserved_first_ >= end() || first_date / step > known / step;
+  return {Bytes{stream}, spans_.all(), is_due ? first_date : 0};
 }
 
 }  // namespace naru::broker

@@ -4,11 +4,10 @@
 // key. The records themselves lie in the store.
 //
 // Sans-IO. Lives on the lane's shard; not thread-safe. Owned by LaneState, by value.
-// Bounded by: keys per stream (option keys_max), where those without a record make room for others,
-// by 512 time marks, and by StreamDates.
+// Bounded by: the keys that have records (option keys_max) and a few more,
+// by 128 time marks, and by StreamDates.
 #pragma once
 
-#include <deque>
 #include <functional>
 #include <optional>
 
@@ -24,6 +23,8 @@ namespace naru::broker {
 
 class StreamLane {
  public:
+  explicit StreamLane(storage::PageStore* pages = nullptr) : dates_(pages) {}
+
   // Leader: the place of the next record. REQUIRES: it is appended, or everything is rewound.
   struct Place {
     std::uint64_t offset = 0;
@@ -42,9 +43,11 @@ class StreamLane {
   void rewind();
   bool knows(BytesView key) const { return keys_.contains(key); }
   std::size_t keys() const { return keys_.size(); }
-  // A mark that forgets the keys that have no record any more. Nothing: there are none.
+  // A mark that forgets the keys that have no record any more, or will have none after the reserved
+  // trim. Returns nothing unless there are more of them than `spare`.
   // REQUIRES: it is appended, or everything is rewound.
-  std::optional<storage::StreamMarked> forget_keys(BytesView stream, std::uint64_t most);
+  std::optional<storage::StreamMarked> forget_keys(BytesView stream, std::uint64_t most,
+                                                   std::size_t spare = 0);
   bool is_forgetting() const { return is_forgetting_; }  // Until that mark is on disk.
 
   // Durable side. Records come in the order of offsets; older ones change nothing.
@@ -98,6 +101,9 @@ class StreamLane {
     return gaps_.count(1, first_) != 0 && (knows(key) || forgotten_sequence_ != 0);
   }
 
+  // Returns about how much memory it takes.
+  std::size_t memory() const;
+
   // Returns the record that goes with the next mark.
   storage::StreamSized sizes(BytesView stream) const;
   // Stands for no more than `most`; what lies behind it is read at a start.
@@ -117,7 +123,7 @@ class StreamLane {
   void add_time_mark(TimeMark mark);
 
   TextMap<Sequence> keys_;
-  std::deque<TimeMark> times_;
+  std::vector<TimeMark> times_;
   TimeRuns runs_;
   StreamDates dates_;
   RecordSpans spans_;
@@ -129,7 +135,7 @@ class StreamLane {
   std::uint64_t marked_ = 0;
   std::uint64_t unmarked_end_ = 0;
   std::uint64_t forgotten_sequence_ = 0;  // No forgotten key had a higher one.
-  std::uint64_t all_needed_ = 0;          // first_ when every key had a record; 0: never.
+  std::uint64_t all_needed_ = 0;  // A first offset with which every key had a record; 0: never.
   bool is_forgetting_ = false;
   // Set by a trim, and cleared by its mark. A replica that has deleted the records ahead of its log
   // and then restarted learns their keys from that mark.

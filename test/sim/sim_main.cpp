@@ -100,6 +100,7 @@ const std::vector<FleetPlant> fleet_plants{
      broker::PlantedBridgeFault::hide_age},
     {"hide_sink_stall", hide_sink_stall, "sink target-outages"},
     {"keep_ended_commands", keep_ended_commands, "commands"},
+    {"hold_finished_work", hold_finished_work, ""},
     {"skip_sink_backlog", skip_sink_backlog, "sink target-outages crashes"},
     {"ignore_target_position", ignore_target_position, "sink exactly-once flaky-target"},
     {"skip_writer_fence", skip_writer_fence, "cluster sink exactly-once crashes", ""},

@@ -216,8 +216,11 @@ class SimNode final {
     bool is_accepted = false;
   } clocks_;
   storage::Horizon horizon_;
-  // Pages of three entries, of which some cannot be written.
-  MemoryPages queue_pages_{3 * broker::QueueEntries::stored_entry_bytes, 7};
+  // Pages of three entries, of which some cannot be written. A whole machine has real ones,
+  // because its memory is checked.
+  MemoryPages page_store_ = options_.machine != nullptr
+                                ? MemoryPages{4'092}
+                                : MemoryPages{3 * broker::QueueEntries::stored_entry_bytes, 7};
   broker::NodeRoutes routes_;
   Peers peers_;
   SimGate gate_{options_.acl};

@@ -57,7 +57,7 @@ void SimNode::make_replication(std::uint32_t incarnation) {
                           },
                           on_commit};
   options_.replication.raft.self = options_.member;
-  options_.replication.queue_pages = &queue_pages_;
+  options_.replication.page_store = &page_store_;
   options_.replication.planted = options_.settings.planted;
   replication_ = std::make_unique<SimReplicaIo>(std::move(node), options_.replication, horizon_,
                                                 routes_, rng_.fork());

@@ -60,7 +60,7 @@ void SimNode::create_shards() {
   for (std::uint16_t shard = 0; shard < options_.shards; ++shard) {
     ShardSettings settings = options_.settings;
     settings.rules.rules = rules;
-    settings.queue_pages = &queue_pages_;
+    settings.page_store = &page_store_;
     describe_run(run_.node, run_.last_run, settings);
     settings.shard = shard;
     settings.shards = options_.shards;

@@ -13,18 +13,18 @@ namespace naru::broker {
 void LimitedTokenFeed::update(const RecordMirror::Records& changes) {
   const Bytes prefix = Bytes{token_kind} + "/";
   bool has_changed = !newest_.ids;
+  LimitedTokens::Ids ids = newest_.ids ? *newest_.ids : LimitedTokens::Ids{};
   for (auto at = changes.lower_bound(prefix); at != changes.end() && at->first.starts_with(prefix);
        ++at) {
     const Bytes name = at->first.substr(prefix.size());
     const std::optional<ApiToken> token = decode_token_record(name, at->second);
     const bool is_limited = token && !token->commands.empty();
-    has_changed = ids_.erase(name) != 0 || is_limited || has_changed;
-    if (is_limited) ids_[name] = token->id();
+    const auto old = ids_.extract(name);
+    if (old) ids.erase(old.mapped());
+    if (is_limited) ids.put(ids_[name] = token->id(), {});
+    has_changed = has_changed || old || is_limited;
   }
-  if (!has_changed) return;
-  auto ids = std::make_shared<std::set<Bytes>>();
-  for (const auto& [name, id] : ids_) ids->insert(id);
-  newest_.ids = std::move(ids);
+  if (has_changed) newest_.ids = std::make_shared<const LimitedTokens::Ids>(std::move(ids));
 }
 
 awaitable<void> LimitedTokenFeed::publish(std::uint64_t version, StoreMillis asked_at) {

@@ -8,6 +8,7 @@
 #include "broker/api/call/ask.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/shard/shard_core.hpp"
+#include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {
 namespace {
@@ -45,35 +46,76 @@ Json open_alert_entry(BytesView device, const OpenAlert& alert) {
           {"acknowledged_by", is_acknowledged ? Json(alert.acknowledged_by) : Json{}}};
 }
 
+struct InboxCounts {
+  std::uint64_t total = 0, unacknowledged = 0;
+};
+
+OpenKey inbox_key(const DeviceIndex::InboxEntry& entry) {
+  return {inbox_rank(entry.is_acknowledged, ~entry.age), entry.device, entry.alert};
+}
+
+// Adds the keys of one lane to the page, and counts all of its alerts that the query selects.
+void add_inbox(std::span<const DeviceIndex::InboxEntry> entries, const OpenAlertQuery& query,
+               OpenPage<OpenAlert>& page, InboxCounts& counts) {
+  using Entry = DeviceIndex::InboxEntry;
+  const auto is_new = [](const Entry& each) { return !each.is_acknowledged; };
+  const auto is_selected = [&](const Entry& each) {
+    return query.selects(each.device, each.alert);
+  };
+  const auto count = [&](std::span<const Entry> some) {
+    const bool selects_all = query.name.empty() && query.device.empty() && query.pattern.empty();
+    return selects_all ? some.size()
+                       : static_cast<std::size_t>(std::ranges::count_if(some, is_selected));
+  };
+  const auto first_old = std::ranges::partition_point(entries, is_new);
+  const auto begin = query.is_acknowledged == true ? first_old : entries.begin();
+  const auto end = query.is_acknowledged == false ? first_old : entries.end();
+  const std::size_t unacknowledged = count({begin, first_old});
+  counts.unacknowledged += unacknowledged;
+  counts.total += unacknowledged + count({first_old, end});
+  for (auto at = std::ranges::upper_bound(begin, end, query.after, {}, inbox_key); at != end;
+       ++at) {
+    OpenAlert unread;
+    if (is_selected(*at) && !page.add(inbox_key(*at), unread)) return;
+  }
+}
+
+OpenAlert read_open_alert(ShardCore& core, const OpenKey& key) {
+  OpenAlert found;
+  const auto find = [&](const Bytes& device, std::vector<OpenAlert>& open) {
+    const auto named = std::ranges::find(open, key.name, &OpenAlert::name);
+    if (device == key.device && named != open.end()) found = std::move(*named);
+    return false;
+  };
+  each_open_alerts(core.lanes().lane(cluster::lane_of(key.device)).devices(), key.device, find);
+  return found;
+}
+
 Json open_alerts_on_shard(ShardCore& core, const OpenAlertQuery& query) {
   OpenPage<OpenAlert> page{query};
-  std::uint64_t total = 0, unacknowledged = 0;
+  InboxCounts counts;
   const auto add = [&](const Bytes& device, std::vector<OpenAlert>& open) {
-    if (query.is_inbox ? !query.device.empty() && device != query.device : page.is_beyond(device))
-      return false;
+    if (page.is_beyond(device)) return false;
     for (OpenAlert& alert : open) {
       const bool is_acknowledged = alert.acknowledged_at != 0;
-      if (!query.selects(device, alert.name) ||
-          query.is_acknowledged.value_or(is_acknowledged) != is_acknowledged)
-        continue;
-      ++total;
-      if (!is_acknowledged) ++unacknowledged;
-      page.add(
-          {query.is_inbox ? inbox_rank(is_acknowledged, alert.raised_at) : "", device, alert.name},
-          alert);
+      if (query.selects(device, alert.name) &&
+          query.is_acknowledged.value_or(is_acknowledged) == is_acknowledged)
+        page.add({{}, device, alert.name}, alert);
     }
     return true;
   };
-  const BytesView first = query.is_inbox ? BytesView{query.device} : page.first_device();
-  core.lanes().each_lane(
-      [&](const LaneState& lane) { each_open_alerts(lane.devices(), first, add); });
+  core.lanes().each_lane([&](const LaneState& lane) {
+    if (query.is_inbox) return add_inbox(core.fleet().index().inbox(lane), query, page, counts);
+    each_open_alerts(lane.devices(), page.first_device(), add);
+  });
   Json alerts = Json::array();
   for (const auto& [key, alert] : page.entries())
-    alerts.push_back(open_alert_entry(key.device, alert));
+    alerts.push_back(
+        open_alert_entry(key.device, query.is_inbox ? read_open_alert(core, key) : alert));
   return {{"alerts", std::move(alerts)},
           {"next", nullptr},
-          {"total", total},
-          {"unacknowledged", unacknowledged}};
+          {"total", counts.total},
+          {"unacknowledged", counts.unacknowledged}};
 }
 
 }  // namespace

@@ -44,10 +44,12 @@ class OpenPage {
            (is_full() && device > entries_.rbegin()->first.device);
   }
 
-  void add(OpenKey key, Entry& entry) {
-    if (key <= query_.after || (is_full() && key > entries_.rbegin()->first)) return;
+  // Returns false if the key is outside the page.
+  bool add(OpenKey key, Entry& entry) {
+    if (key <= query_.after || (is_full() && key > entries_.rbegin()->first)) return false;
     entries_.emplace(std::move(key), std::move(entry));
     if (entries_.size() > query_.limit + 1) entries_.erase(std::prev(entries_.end()));
+    return true;
   }
   const std::map<OpenKey, Entry>& entries() const { return entries_; }
 

@@ -8,6 +8,7 @@
 
 #include "broker/api/streams/lane_tally.hpp"
 #include "broker/session/front/front.hpp"
+#include "broker/session/leader/lane_parts.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
@@ -27,7 +28,15 @@ struct Look {
   bool whole = false;                 // It changes too fast to be walked in steps.
   bool knows_present = false, done = false;
   bool restarted = false;
-  std::vector<Bytes> ids;
+  std::set<Bytes> ids;
+
+  bool is_beyond(BytesView id) const { return !below.empty() && id >= below; }
+  // Keeps the first `limit` ids.
+  void add(const Bytes& id, std::size_t limit) {
+    ids.insert(id);
+    if (ids.size() > limit) ids.erase(std::prev(ids.end()));
+    if (ids.size() == limit) below = *ids.rbegin();
+  }
 };
 
 bool fits(const ClientSearch& query, const FilterList& filters) {
@@ -36,48 +45,43 @@ bool fits(const ClientSearch& query, const FilterList& filters) {
   });
 }
 
-bool is_in_page(const ClientSearch& query, const Look& look, BytesView id) {
-  return id > query.after && (look.below.empty() || id < look.below);
-}
-
 void look_at_lanes(ShardCore& core, const ClientSearch& query, Look& look) {
   std::size_t entries = 0;
   for (; look.lane < cluster::lane_count && entries < entries_a_step; ++look.lane) {
     const auto id = static_cast<LaneId>(look.lane);
     if (!core.lanes().leads(id)) continue;
-    const LaneState& lane = core.lanes().lane(id);
-    entries += lane.devices().devices().size();
-    for (const auto& [client_id, client] : lane.clients()) {
-      if (!client.session || client.session->group) continue;
-      if (!is_in_page(query, look, client_id)) continue;
-      if (query.connected == true && client.session->connection == 0) continue;
+    const DeviceTable::Devices& devices = core.lanes().lane(id).devices().devices();
+    for (auto at = devices.upper_bound(query.after);
+         at != devices.end() && !look.is_beyond(at->first); ++at, ++entries) {
+      const auto& [client_id, slot] = *at;
+      const Session* const session = slot.client ? slot.client->session.get() : nullptr;
+      if (session == nullptr || session->group) continue;
+      if (query.connected == true && session->connection == 0) continue;
       if (query.connected == false && core.lanes().present(client_id) != nullptr) continue;
-      if (fits(query, client.session->filters)) look.ids.push_back(client_id);
+      if (fits(query, session->filters)) look.add(client_id, query.limit);
     }
   }
 }
 
 // Who is connected with a clean session is in the registry alone.
 void look_at_present(ShardCore& core, const ClientSearch& query, Look& look) {
-  const Front& front = core.front();
-  const auto visit = [&](const Presence& present) {
-    if (!is_in_page(query, look, present.client_id)) return;
-    const Connection* const connection = front.find(present.connection);
-    if (connection != nullptr && connection->session != 0) return;  // Its lane has it.
-    static const FilterList none;
-    if (fits(query, connection != nullptr ? connection->subscriptions.filters : none)) {
-      look.ids.push_back(present.client_id);
-    }
-  };
+  static const FilterList none;
   for (std::size_t entries = 0; look.present_lane < cluster::lane_count && entries < entries_a_step;
        ++look.present_lane) {
     const auto lane = static_cast<LaneId>(look.present_lane);
     if (!core.lanes().leads(lane)) continue;
-    entries += core.lanes().present_in(lane).size();
-    for (const auto& present : core.lanes().present_in(lane)) visit(*present);
+    for (const Presence* present : core.lanes().parts().clients.present_after(lane, query.after)) {
+      if (look.is_beyond(present->client_id)) break;
+      ++entries;
+      const Connection* const connection = core.front().find(present->connection);
+      if (connection != nullptr && connection->session != 0) continue;  // Its lane has it.
+      if (fits(query, connection != nullptr ? connection->subscriptions.filters : none))
+        look.add(present->client_id, query.limit);
+    }
   }
   look.knows_present = look.present_lane == cluster::lane_count;
-  look.done = look.knows_present && !query.wants;
+  const bool may_have_guests = query.wants && core.settings().cluster.member != 0;
+  look.done = look.knows_present && !may_have_guests;
 }
 
 // What guests want the home of their lane does not know.
@@ -98,15 +102,13 @@ void look_at_guests(ShardCore& core, const ClientSearch& query, Look& look) {
     }
     const bool is_wanted =
         is_guest(core, connection) && fits(query, connection.subscriptions.filters);
-    if (is_wanted && is_in_page(query, look, connection.client_id)) {
-      look.ids.push_back(connection.client_id);
-    }
+    if (is_wanted && connection.client_id > query.after && !look.is_beyond(connection.client_id))
+      look.add(connection.client_id, query.limit);
   }
   look.done = true;
 }
 
 Look look_once(ShardCore& core, const ClientSearch& query, Look look) {
-  look.ids.clear();
   look.restarted = false;
   if (look.lane < cluster::lane_count) {
     look_at_lanes(core, query, look);
@@ -117,10 +119,6 @@ Look look_once(ShardCore& core, const ClientSearch& query, Look look) {
   } else {
     look_at_guests(core, query, look);
   }
-  if (look.ids.size() > query.limit) {
-    std::ranges::sort(look.ids);
-    look.ids.resize(query.limit);
-  }
   return look;
 }
 
@@ -129,6 +127,7 @@ awaitable<void> gather(Control* control, std::uint16_t shard,
                        std::shared_ptr<const ClientSearch> query,
                        std::shared_ptr<std::set<Bytes>> ids) {
   Look look;
+  for (const Bytes& id : *ids) look.add(id, query->limit);
   int restarts = 0;
   while (!look.done) {
     Question<Look> question = [query, look](ShardCore& core) {
@@ -136,11 +135,9 @@ awaitable<void> gather(Control* control, std::uint16_t shard,
     };
     auto asking = ask<Look>(control, shard, std::move(question));
     look = co_await std::move(asking);
-    ids->insert(look.ids.begin(), look.ids.end());
-    while (ids->size() > query->limit) ids->erase(std::prev(ids->end()));
-    if (ids->size() == query->limit) look.below = *ids->rbegin();
     if (look.restarted) look.whole = ++restarts >= restarts_max;
   }
+  *ids = std::move(look.ids);
 }
 
 void count_client(PageBudget& budget, const ClientFacts& client) {

@@ -9,6 +9,7 @@
 #include "broker/api/call/drain_facts.hpp"
 #include "broker/api/clients/client_facts.hpp"
 #include "broker/api/cluster/cluster_routes.hpp"
+#include "broker/api/cluster/memory_users.hpp"
 #include "broker/api/cluster/nodes.hpp"
 #include "broker/api/metrics/counters.hpp"
 #include "broker/api/metrics/scrape.hpp"
@@ -129,7 +130,9 @@ Answer get_status(Call call) {
   const Scrape total = co_await std::move(scraping);
   auto counting = tally_lanes(call.control);
   const LaneTally lanes = co_await std::move(counting);
-  const NodeFacts facts = call.control->facts();
+  NodeFacts facts = call.control->facts();
+  auto naming = name_memory_users(call.control, &facts);
+  co_await std::move(naming);
   Json status = status_json(facts, call.control->shards(), total, lanes);
   auto bridging = bridges_json(call.control, facts.bridges);
   Json bridges = co_await std::move(bridging);

@@ -24,6 +24,24 @@ bool is_selected(const CommandRow& row, const HistoryQuery& query) {
          (query.group.empty() || row.group == query.group);
 }
 
+// Returns the oldest commands that the query selects, and at least one more than its page can have.
+std::vector<CommandRow> oldest_selected(const Ledger& ledger, BytesView device,
+                                        const HistoryQuery& query) {
+  const auto age = [](const CommandRow& row) { return std::tie(row.created_at, row.id); };
+  std::vector<CommandRow> rows;  // A heap, with the newest on top.
+  ledger.each_of(device, [&](const CommandRow& row) {
+    if (!is_selected(row, query)) return true;
+    rows.push_back(row);
+    std::ranges::push_heap(rows, {}, age);
+    if (rows.size() <= *query.limit + 1) return true;
+    std::ranges::pop_heap(rows, {}, age);
+    rows.pop_back();
+    return true;
+  });
+  std::ranges::sort_heap(rows, {}, age);
+  return rows;
+}
+
 // The position outlasts its command, which retention may erase between two pages.
 Bytes position_of(const CommandRow& row) {
   return encode_base64url(std::to_string(row.created_at) + " " + row.id);
@@ -72,19 +90,19 @@ Result<HistoryQuery> parse_history_query(const Query& query, BytesView piece) {
 HistoryPage history_page(LaneState& lane, BytesView device, const HistoryQuery& query) {
   HistoryPage page;
   PageBudget budget = query.budget;
-  for (const CommandRow* row :
-       lane.ledger().of(device, query.limit ? ~std::size_t{0} : unpaged_ended_max)) {
-    if (!is_selected(*row, query)) continue;
+  for (const CommandRow& row : query.limit ? oldest_selected(lane.ledger(), device, query)
+                                           : lane.ledger().of(device, unpaged_ended_max)) {
+    if (!is_selected(row, query)) continue;
     if (page.commands.size() == query.limit || budget.is_spent()) {
       page.next = position_of(page.commands.back());
       break;
     }
-    std::optional<CommandGuard> guard = LaneGuards::find(lane, *row);
-    budget.add_entry(row->device.size() + row->id.size() + row->name.size() + row->group.size() +
-                     row->payload.size() + row->result.size() +
+    std::optional<CommandGuard> guard = LaneGuards::find(lane, row);
+    budget.add_entry(row.device.size() + row.id.size() + row.name.size() + row.group.size() +
+                     row.payload.size() + row.result.size() +
                      (guard ? guard->condition.size() : 0) +
-                     row->steps.size() * sizeof(storage::CommandStep));
-    page.commands.push_back({*row, std::move(guard), CommandSenders::find(lane, *row)});
+                     row.steps.size() * sizeof(storage::CommandStep));
+    page.commands.push_back({row, std::move(guard), CommandSenders::find(lane, row)});
   }
   return page;
 }

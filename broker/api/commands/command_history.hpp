@@ -2,8 +2,8 @@
 //
 // Selects a page of one device's commands, oldest first.
 //
-// No IO. Used on the shard that leads the device's lane. Bounded by the page's limit, and a pointer
-// for each command of the device.
+// No IO. Used on the shard that leads the device's lane. Bounded by the page's limit. It reads
+// every command of the device.
 #pragma once
 
 #include "broker/api/call/page_budget.hpp"

@@ -7,6 +7,8 @@ namespace naru::broker {
 
 // Moves an Idempotency-Key into the body, since no header reaches another node.
 std::optional<HttpResponse> use_idempotency_key(HttpRequest& request);
+// The same, and refuses a request that is too large to be passed to another node.
+std::optional<HttpResponse> screen_campaign(HttpRequest& request);
 // The same, and checks `wait`.
 std::optional<HttpResponse> prepare_command(HttpRequest& request);
 // Replaces the command in the response by its state when it has ended, or when `wait` has passed.

@@ -65,6 +65,13 @@ std::optional<HttpResponse> use_idempotency_key(HttpRequest& request) {
   return std::nullopt;
 }
 
+std::optional<HttpResponse> screen_campaign(HttpRequest& request) {
+  constexpr std::size_t campaign_bytes_max = 3 << 20;  // A link carries messages of up to 4 MiB.
+  if (auto refusal = use_idempotency_key(request)) return refusal;
+  if (request.body.size() <= campaign_bytes_max) return std::nullopt;
+  return refuse(413, "a campaign can have at most 3 MiB; select the devices by a pattern or a tag");
+}
+
 Answer await_final_state(Call call, HttpResponse accepted) {
   const std::uint64_t wait = *number_parameter(call.request.query, "wait", command_wait);
   if (accepted.status >= 300) co_return accepted;

@@ -8,7 +8,9 @@
 #include "broker/api/call/request_caller.hpp"
 #include "broker/api/commands/command_history.hpp"
 #include "broker/api/commands/command_routes.hpp"
+#include "broker/api/commands/published_commands.hpp"
 #include "broker/api/commands/queued_reason.hpp"
+#include "broker/session/leader/command_quota.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/json/exact_json.hpp"
@@ -54,14 +56,14 @@ awaitable<MaybeCommand> ask_command(Control* control, Bytes device, Bytes id) {
 std::vector<ChosenIdMatch> commands_chosen_as(const LaneState& lane, BytesView device,
                                               BytesView id) {
   std::vector<ChosenIdMatch> matches;
-  if (lane.ledger().find(device, id) != nullptr) return matches;
-  for (const BytesView stored : lane.devices().names_under(DeviceRowKind::sender, device)) {
-    const CommandRow* const row =
-        stored.starts_with(id) ? lane.ledger().find(device, stored) : nullptr;
-    if (row == nullptr || id.empty()) continue;
-    const CommandSender sender = CommandSenders::find(lane, *row);
-    if (chosen_id(sender, stored) == id) matches.push_back({Bytes{stored}, sender.name});
-  }
+  if (id.empty() || lane.ledger().find(device, id) != nullptr) return matches;
+  const auto add = [&](const CommandRow& row) {
+    const CommandSender sender = CommandSenders::find(lane, row);
+    if (chosen_id(sender, row.id) == id) matches.push_back({row.id, sender.name});
+    return true;
+  };
+  lane.ledger().each_of(device, add, id);
+  std::ranges::sort(matches, {}, &ChosenIdMatch::stored_id);
   return matches;
 }
 
@@ -117,7 +119,10 @@ awaitable<bool> submit(Control* control, NewCommand command, std::shared_ptr<Sub
       outcome->refusal = refuse(
           403, "the node that leads this device lacks the command_grant; reload it on every node");
     } else if (const Bytes fault = core.lanes().check_room(command); !fault.empty()) {
-      outcome->refusal = refuse(409, fault);
+      const Ledger& ledger = core.lanes().lane(cluster::lane_of(command.device)).ledger();
+      const bool passes = fits_empty_quotas(core.settings(), command.payload.size()) ||
+                          ledger.usage_of(command.device).open != 0;
+      outcome->refusal = command.sender.mqtt && passes ? refuse_for_now(fault) : refuse(409, fault);
     }
     if (outcome->refusal) return false;
     outcome->is_created = core.lanes().submit(command, request);

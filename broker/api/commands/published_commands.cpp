@@ -7,6 +7,7 @@
 #include "broker/api/call/control.hpp"
 #include "broker/auth/role.hpp"
 #include "broker/fleet/device/state_condition.hpp"
+#include "broker/net/http/reply.hpp"
 #include "broker/session/topics/sender_topics.hpp"
 #include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"
@@ -67,6 +68,13 @@ ReasonCode reason_of_status(unsigned status) {
   return status == 429 ? ReasonCode::quota_exceeded : ReasonCode::implementation_specific_error;
 }
 
+constexpr const char* passes_member = "passes";
+
+bool is_refused_for_now(const HttpResponse& response) {
+  return response.status == 409 &&
+         parse_json(response.body).value_or(Json::object()).contains(passes_member);
+}
+
 CommandAnswer answer_of_response(const HttpResponse& response) {
   if (response.status < 300) return {ReasonCode::success, {}};
   const Json body = parse_json(response.body).value_or(Json::object());
@@ -120,26 +128,57 @@ Result<HttpRequest> request_of_publish(const PublishedCommand& published) {
   return request;
 }
 
-bool PublishedCommands::is_within_rate(const Bytes& user) {
-  if (rate_ == 0) return true;
+HttpResponse refuse_for_now(BytesView reason) {
+  return reply(Json{{"error", reason}, {passes_member, true}}, 409);
+}
+
+std::optional<Duration> PublishedCommands::take_turn(const PublishedCommand& published) {
+  if (rate_ == 0) return Duration{0};
   const Instant now = SystemClock{}.now();
-  std::optional<TokenBucket>& bucket = requests_.put(user);
+  std::optional<TokenBucket>& bucket = requests_.put(published.sender.user);
   if (!bucket) bucket.emplace(rate_, now);
   bucket->refill(rate_, now);
-  return bucket->try_take();
+  if (bucket->try_take()) return Duration{0};
+  if (!published.waits_for_room) return std::nullopt;
+  bucket->take(1);
+  return bucket->ready_at(rate_) - now;
+}
+
+// The request has an id, so it can be repeated while its lane changes its leader.
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
+awaitable<HttpResponse> PublishedCommands::post(HttpRequest request) {
+  constexpr int attempts_max = 4;
+  constexpr unsigned retry_moments = 25;
+  for (int attempt = 1;; ++attempt) {
+    if (is_stopped_) co_return not_committed();
+    Answer posting = api_(request);
+    HttpResponse response = co_await std::move(posting);
+    if (response.status < 500 || attempt == attempts_max) co_return response;
+    auto pausing = Patience::pause(retry_moments);
+    co_await std::move(pausing);
+  }
 }
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
 awaitable<CommandAnswer> PublishedCommands::answer(
     std::shared_ptr<const PublishedCommand> published) {
-  constexpr int attempts_max = 4;
-  constexpr unsigned retry_moments = 25;
-  if (!is_within_rate(published->sender.user)) {
+  constexpr Millis moment{20};
+  constexpr unsigned room_moments_max = 50;
+  const std::optional<Duration> delay = take_turn(*published);
+  if (!delay) {
     co_return CommandAnswer{ReasonCode::quota_exceeded,
                             "more than " + std::to_string(rate_) +
                                 " commands a second; slow down, or raise max_api_request_rate",
                             {},
                             true};
+  }
+  if (*delay >= moment) {
+    auto pausing = Patience::pause(static_cast<unsigned>(*delay / moment));
+    co_await std::move(pausing);
+    // The client publishes it again, and without an id that would be a second command.
+    if (published->qos != mqtt::Qos::at_most_once && published->open_connection.expired())
+      co_return CommandAnswer{
+          ReasonCode::quota_exceeded, "the connection ended during a pause", {}, true};
   }
   Result<HttpRequest> request = request_of_publish(*published);
   if (!request) {
@@ -148,20 +187,23 @@ awaitable<CommandAnswer> PublishedCommands::answer(
     co_return refusal;
   }
   request->abandoned = [this] { return is_stopped_; };
-  CommandAnswer answer;
-  // The request has an id, so it can be repeated while its lane changes its leader.
-  for (int attempt = 0; attempt < attempts_max && !is_stopped_; ++attempt) {
-    if (attempt != 0) {
-      auto pausing = Patience::pause(retry_moments);
-      co_await std::move(pausing);
-    }
-    Answer posting = api_(*request);
-    const HttpResponse response = co_await std::move(posting);
-    answer = answer_of_response(response);
-    if (response.status < 500) break;
+  const CommandRequest command = parse_command(request->body).value();
+  const Instant expiry = published->arrival + Seconds{command.expires_s};
+  const Instant began = RequestClock::of_thread().now();
+  Instant now = began;  // After the last pause.
+  HttpResponse response;
+  for (unsigned moments = 1;; moments = std::min(2 * moments, room_moments_max)) {
+    auto posting = post(*request);
+    response = co_await std::move(posting);
+    if (!published->waits_for_room || !is_refused_for_now(response)) break;
+    auto pausing = Patience::pause(moments);
+    co_await std::move(pausing);
+    now = RequestClock::of_thread().now();
+    if (published->open_connection.expired() || now >= expiry) break;
   }
-  if (answer.reason == ReasonCode::unspecified_error)
-    answer.id = parse_command(request->body).value().id;
+  CommandAnswer answer = answer_of_response(response);
+  if (answer.reason == ReasonCode::unspecified_error) answer.id = command.id;
+  answer.paused = now - began;
   co_return answer;
 }
 

@@ -18,6 +18,9 @@ namespace naru::broker {
 // it can be repeated.
 Result<HttpRequest> request_of_publish(const PublishedCommand& published);
 
+// Returns the 409 for an MQTT sender's command that will fit when other commands have ended.
+HttpResponse refuse_for_now(BytesView reason);
+
 class PublishedCommands {
  public:
   // `rate` is the number of requests that each user may make in a second; 0 means no limit.
@@ -28,7 +31,10 @@ class PublishedCommands {
   void stop() { is_stopped_ = true; }
 
  private:
-  bool is_within_rate(const Bytes& user);
+  // Takes a turn, and returns how long it is until then. Returns nothing, and takes no turn, if the
+  // sender would have to wait and can be refused instead.
+  std::optional<Duration> take_turn(const PublishedCommand& published);
+  awaitable<HttpResponse> post(HttpRequest request);
 
   const Control& control_;
   Handler api_;

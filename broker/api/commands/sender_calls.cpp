@@ -21,31 +21,35 @@ Json sender_call(const char* action, const SenderFilter& sender) {
       {"op", "sender"}, {"action", action}, {"name", sender.name}, {"token_id", sender.token_id}};
 }
 
-// Returns the commands by device and id.
-std::map<Bytes, const CommandRow*> find_sent(const LaneState& lane, const SenderFilter& sender,
-                                             bool is_open_only) {
-  std::map<Bytes, const CommandRow*> found;
-  lane.ledger().each([&](const CommandRow& row) {
-    if (is_open_only && has_ended(state_of(row))) return;
-    if (sender.matches(CommandSenders::find(lane, row)))
-      found.emplace(name_in(row.device, row.id), &row);
-  });
+// Returns the first commands after the query's position, by device and id, and one more if there
+// is.
+std::map<Bytes, CommandRow> find_sent(const LaneState& lane, const SentQuery& query) {
+  std::map<Bytes, CommandRow> found;
+  const auto add = [&](const CommandRow& row) {
+    Bytes name = name_in(row.device, row.id);
+    if (found.size() > query.limit && name > found.rbegin()->first) return false;
+    if (name > query.after && query.sender.matches(CommandSenders::find(lane, row)))
+      found.emplace(std::move(name), row);
+    if (found.size() > query.limit + 1) found.erase(std::prev(found.end()));
+    return true;
+  };
+  lane.ledger().each_open(add);
+  if (!query.is_open_only) lane.ledger().each_ended(query.after, add);
   return found;
 }
 
 LaneVisitor sent_lister(SentQuery query) {
   return [query = std::move(query)](ShardCore& /*core*/, LaneState& lane, Json& answer) {
-    const auto found = find_sent(lane, query.sender, query.is_open_only);
     PageBudget budget;
-    for (auto at = found.upper_bound(query.after); at != found.end(); ++at) {
+    for (const auto& [name, row] : find_sent(lane, query)) {
       if (answer["commands"].size() == query.limit || budget.is_spent()) {
         answer["more"] = true;
         return;
       }
       // As text, because a payload can already have the greatest depth of JSON.
-      Bytes text = dump(command_json(*at->second, CommandSenders::find(lane, *at->second)));
+      Bytes text = dump(command_json(row, CommandSenders::find(lane, row)));
       budget.add_entry(text.size());
-      answer["commands"].push_back({at->first, std::move(text)});
+      answer["commands"].push_back({name, std::move(text)});
     }
   };
 }
@@ -57,13 +61,14 @@ LaneVisitor sent_counter(SenderFilter sender, bool cancels) {
     };
     LaneCommands& commands = core.lanes().commands();
     const bool may_cancel = cancels && core.lanes().context().decides(lane.lane());
-    for (const auto& [key, row] : find_sent(lane, sender, true)) {
-      const bool tries = may_cancel && !commands.is_ending(lane, *row) &&
+    lane.ledger().each_open([&](const CommandRow& row) {
+      if (!sender.matches(CommandSenders::find(lane, row))) return;
+      const bool tries = may_cancel && !commands.is_ending(lane, row) &&
                          answer["cancelled"].get<std::uint64_t>() < cancellations_per_call;
-      const bool is_cancelled = tries && commands.cancel(row->device, row->id, 0);
+      const bool is_cancelled = tries && commands.cancel(row.device, row.id, 0);
       if (is_cancelled) count("cancelled");
       count(tries && !is_cancelled ? "kept" : "open");
-    }
+    });
   };
 }
 

@@ -43,11 +43,15 @@ bool contains_in_any_case(BytesView text, BytesView part) {
   return part.empty() || !std::ranges::search(text, part, {}, lower_letter, lower_letter).empty();
 }
 
+bool DeviceFilter::matches_id(BytesView device) const {
+  return near.empty() || differs_by_slip(near, device);
+}
+
 bool DeviceFilter::matches(const ShardCore& core, const DeviceTable& devices,
                            BytesView device) const {
   if (selects_all()) return true;
   const Bytes* const tags_row = devices.find({DeviceRowKind::tags, device});
-  if (!near.empty() && !differs_by_slip(near, device)) return false;
+  if (!matches_id(device)) return false;
   const DeviceTags own = decode_tags(tags.empty() && part.empty() ? nullptr : tags_row);
   const auto has_part = [this](BytesView text) {
     return part.empty() || search_form(text).find(part) != Bytes::npos;

@@ -20,6 +20,7 @@ struct DeviceFilter {
   Bytes near;  // An id with a slip of typing.
 
   bool selects_all() const { return tags.empty() && !condition && part.empty() && near.empty(); }
+  bool matches_id(BytesView device) const;  // The part of matches() that reads no row.
   bool matches(const ShardCore& core, const DeviceTable& devices, BytesView device) const;
 };
 

@@ -108,6 +108,24 @@ class PageCollector {
         query_(query),
         capacity_(query.filter.selects_all() ? query.limit : filter_step_devices) {}
 
+  void offer_all() {
+    const std::vector<DeviceTag>& tags = query_.filter.tags;
+    const auto wanted =
+        std::ranges::find_if(tags, [](const auto& tag) { return !tag.value.empty(); });
+    if (wanted != tags.end())
+      return core_.lanes().each_lane([&](LaneState& lane) { offer_tagged(lane, *wanted); });
+    core_.lanes().each_lane([&](LaneState& lane) { offer_ranked(lane); });
+    core_.lanes().each_lane([&](LaneState& lane) { offer_unranked(lane); });
+  }
+
+  void offer_tagged(LaneState& lane, const DeviceTag& tag) {
+    const bool is_by_id = query_.order == DeviceOrder::id;
+    for (const auto& each : core_.fleet().index().tagged(lane, tag, is_by_id ? query_.after : "")) {
+      if (is_by_id && is_full() && is_beyond_page(each.device)) return;
+      if (matches(each.device)) offer(lane, each.device);
+    }
+  }
+
   // Offers the devices whose rank is not the lowest: those that were seen, or that have a queue.
   void offer_ranked(LaneState& lane) {
     if (query_.order == DeviceOrder::last_seen) {
@@ -218,7 +236,8 @@ class PageCollector {
     return query_.connected.value_or(is_connected) == is_connected;
   }
   bool matches(BytesView id) const {
-    return id.starts_with(query_.prefix) && contains_in_any_case(id, query_.search);
+    return id.starts_with(query_.prefix) && contains_in_any_case(id, query_.search) &&
+           query_.filter.matches_id(id);
   }
   bool is_full() const { return ids_.size() > capacity_; }
   // REQUIRES: is_full().
@@ -300,8 +319,7 @@ awaitable<Json> device_page(Control* control, std::uint16_t shard, DeviceQuery q
   for (std::size_t step = 0; step < steps && query.limit != 0 && !budget.is_spent(); ++step) {
     Question<Json> question = [query](ShardCore& core) {
       PageCollector page{core, query};
-      core.lanes().each_lane([&](LaneState& lane) { page.offer_ranked(lane); });
-      core.lanes().each_lane([&](LaneState& lane) { page.offer_unranked(lane); });
+      page.offer_all();
       return page.finish();
     };
     auto asking = ask<Json>(control, shard, std::move(question));

@@ -34,24 +34,9 @@ constexpr auto command_table = std::to_array<MetricRow<CommandTally>>({
 static_assert(command_table.size() == static_cast<std::size_t>(CommandState::superseded) + 1,
               "each state has its row");
 
-void count_sessions(SessionTally& tally, const LaneState& lane) {
-  for (const auto& [client_id, client] : lane.clients()) {
-    if (!client.session) continue;
-    const SessionQueue& queue = client.session->queue;
-    const std::uint64_t waiting = queue.waiting();
-    if (!client.session->group) ++tally.sessions;
-    if (client.session->connection != 0) ++tally.connected;
-    tally.messages += waiting;
-    tally.bytes += queue.bytes();
-    tally.in_flight += queue.in_flight();
-    tally.longest = std::max(tally.longest, waiting);
-  }
-}
-
 void count_commands(LaneTally& tally, const Ledger& ledger) {
-  ledger.each([&tally](const CommandRow& row) {
-    ++(tally.commands.*command_table[static_cast<std::size_t>(state_of(row))].member);
-  });
+  for (std::size_t state = 0; state < command_state_count; ++state)
+    tally.commands.*command_table[state].member += ledger.counts()[state];
   tally.commands_open += ledger.open();
   tally.commands_ended += ledger.ended();
 }
@@ -95,10 +80,11 @@ awaitable<void> visit_led_lanes(Control* control, LaneScanner visit) {
 awaitable<LaneTally> tally_lanes(Control* control) {
   const auto total = std::make_shared<LaneTally>();
   LaneScanner count = [total](const LaneState& lane) {
-    count_sessions(total->sessions, lane);
+    const std::uint64_t visited = total->sessions.visited;
+    lane.count_sessions(total->sessions);
     count_commands(*total, lane.ledger());
     count_streams(total->streams, lane);
-    return lane.devices().devices().size() + lane.ledger().open() + lane.ledger().ended();
+    return static_cast<std::size_t>(total->sessions.visited - visited);
   };
   auto visiting = visit_led_lanes(control, std::move(count));
   co_await std::move(visiting);

@@ -1,32 +1,24 @@
 // broker/api/streams/lane_tally.hpp
 //
-// LaneTally is what the lanes of all shards hold, counted a few thousand clients at a time, so
-// that a shard with a million of them serves its connections in between.
+// LaneTally is what the lanes of all shards hold. It reads running totals, and visits only the
+// sessions that have queued messages, a few thousand at a time.
 //
 // Edge: coroutines on shard 0; the counting runs on the shard it counts.
 // Lives on: the heap. The shards add to one tally, one after another.
-// Bounded by: entries_a_step clients and commands in one turn of a shard, and one lane more.
+// Bounded by: entries_a_step sessions in one turn of a shard, and one lane more.
 #pragma once
 
 #include <span>
 
 #include "broker/api/call/ask.hpp"
 #include "broker/api/streams/stream_totals.hpp"
-#include "broker/session/command/ledger.hpp"
 #include "broker/session/hop/hop.hpp"
+#include "broker/session/state/lane_state.hpp"
 #include "storage/base/metrics.hpp"
 
 namespace naru::broker {
 
-class LaneState;
-
 inline constexpr std::size_t entries_a_step = 4096;
-
-struct SessionTally {
-  std::uint64_t sessions = 0, connected = 0;
-  std::uint64_t messages = 0, bytes = 0, in_flight = 0;  // In queues.
-  std::uint64_t longest = 0;                             // Messages in the longest queue.
-};
 
 struct CommandTally {  // By state, in the order of CommandState.
   std::uint64_t queued = 0, sent = 0, delivered = 0, accepted = 0, running = 0;

@@ -128,7 +128,7 @@ void LaneCarrier::load(const Lanes& lanes, StoreMillis now, WallMillis wall, Tol
     };
     // Whatever an acknowledgement means here, the other node will have nothing of them any more.
     const auto synced = store_.kv->sync_wal();
-    auto loaded = synced ? load_lanes(*store_.kv, store_.horizon, store_.queue_pages.get(),
+    auto loaded = synced ? load_lanes(*store_.kv, store_.horizon, store_.page_store.get(),
                                       store_.node.node, only, store_time)
                          : Result<std::vector<LoadedLane>>{synced.error()};
     if (!loaded) {

@@ -100,6 +100,7 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
   });
   audit_ = std::make_unique<AuditLog>(control, defined_builtin_stream(config, audit_events));
   bans_ = std::make_unique<BanKeeper>(control, *mirror_, *audit_);
+  tokens_ = std::make_unique<TokenKeeper>(control, *mirror_);
   boost::asio::io_context& io = first_->context();
   campaigns_ = std::make_unique<CampaignRunner>(io, control);
   history_ = std::make_unique<MetricHistory>(control);
@@ -152,10 +153,11 @@ void ApiEndpoint::stop() {
   for (const auto& server : servers_) server->stop();
 }
 
-void ApiEndpoint::keep_bans(std::vector<FlappingClient> flapping) {
+void ApiEndpoint::keep_records(std::vector<FlappingClient> flapping) {
   boost::asio::co_spawn(first_->context(),
                         bans_->run({std::move(flapping), gate_->flapping_ban(), gate_->bans()}),
                         boost::asio::detached);
+  boost::asio::co_spawn(first_->context(), tokens_->run(), boost::asio::detached);
 }
 
 void ApiEndpoint::answer(HttpRequest request, std::function<void(HttpResponse)> done) {

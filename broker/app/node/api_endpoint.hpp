@@ -14,6 +14,7 @@
 #include "broker/api/access/audit_log.hpp"
 #include "broker/api/access/authenticator.hpp"
 #include "broker/api/access/limited_token_feed.hpp"
+#include "broker/api/access/token_keeper.hpp"
 #include "broker/api/bans/ban_keeper.hpp"
 #include "broker/api/ca/provisioner.hpp"
 #include "broker/api/call/call.hpp"
@@ -50,8 +51,8 @@ class ApiEndpoint {
 
   bool is_open() const { return is_open_; }    // Any thread.
   RecordMirror& mirror() { return *mirror_; }  // REQUIRES: is_open().
-  // Starts a round of the BanKeeper. Called on shard 0. REQUIRES: is_open().
-  void keep_bans(std::vector<FlappingClient> flapping);
+  // Starts a round of the BanKeeper and the TokenKeeper. Called on shard 0. REQUIRES: is_open().
+  void keep_records(std::vector<FlappingClient> flapping);
   // Answers a request that came through no socket. Any thread; `done` runs on shard 0.
   // REQUIRES: is_open().
   void answer(HttpRequest request, std::function<void(HttpResponse)> done);
@@ -70,6 +71,7 @@ class ApiEndpoint {
   Shard* first_ = nullptr;
   const NodeGate* gate_ = nullptr;
   std::unique_ptr<LimitedTokenFeed> limited_tokens_;
+  std::unique_ptr<TokenKeeper> tokens_;
   std::unique_ptr<RecordMirror> mirror_;
   std::unique_ptr<AuditLog> audit_;
   std::unique_ptr<BanKeeper> bans_;

@@ -91,7 +91,7 @@ Result<void> ClusterMembership::open_replicas(const Config& config, NodeStore& s
   own.name = config.cluster.node_name;
   own.zone = config.cluster.zone;
   own.is_witness = config.cluster.witness;
-  own.queue_pages = store.queue_pages.get();
+  own.page_store = store.page_store.get();
   own.replace_after = config.cluster.replace_after;
   if (config.memory_limit != 0) {
     own.log_bytes =

@@ -105,7 +105,14 @@ Result<void> DefinitionBook::check(BytesView kind, const Bytes& name, BytesView 
   std::set<BytesView> known;
   for (const DefinitionConflict& each : merged_.conflicts) known.insert(each.error.text);
   for (const DefinitionConflict& each : next.conflicts) {
-    if (!known.contains(each.error.text)) return each.error;
+    if (known.contains(each.error.text)) continue;
+    // A limit falls on the definition whose name sorts last, but the changed one is refused.
+    const auto [other_kind, other] = storage::split_definition_key(each.key);
+    const Bytes title = make_conflict(other_kind, Bytes{other}, {}).error.text;
+    if (other_kind != kind || each.error.code != Errc::no_space ||
+        !each.error.text.starts_with(title))
+      return each.error;
+    return make_conflict(kind, name, {Errc::no_space, each.error.text.substr(title.size())}).error;
   }
   return check_alert_sinks_kept(merged_.config, next.config);
 }

@@ -53,7 +53,7 @@ awaitable<void> watch_flapping(Control* control, FlappingWatch* watch, ApiEndpoi
   auto asking = ask_flapping(control);
   std::vector<FlappingClient> clients = co_await std::move(asking);
   watch->update(clients);
-  api->keep_bans(std::move(clients));
+  api->keep_records(std::move(clients));
 }
 
 }  // namespace

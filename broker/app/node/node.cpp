@@ -128,7 +128,7 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
   for (const BridgeConfig& one : config_.bridges) {
     if (membership_.cluster) settings.bridge_clients.push_back(bridge_lock_id(local_id(one)));
   }
-  settings.queue_pages = store_.queue_pages.get();
+  settings.page_store = store_.page_store.get();
   settings.rules = rules_.snapshot();
   settings.fleet = {keys_per_lane(config.max_devices),
                     static_cast<WallMillis>(config.device_retention.count()),

@@ -42,6 +42,11 @@ void bound_free_memory(std::uint64_t limit) {
   const auto kept = static_cast<int>(std::clamp(limit / 64, mebibyte / 4, 8 * mebibyte));
   ::mallopt(M_TRIM_THRESHOLD, kept);
   ::mallopt(M_MMAP_THRESHOLD, kept / 2);
+  // No other thread can use the gaps in a thread's arena. With an arena for each thread, the gaps
+  // of an old broker take a third of the limit of `profile pi`.
+  constexpr std::uint64_t memory_per_arena = 32 * mebibyte, arenas_max = 8;
+  if (limit < arenas_max * memory_per_arena)
+    ::mallopt(M_ARENA_MAX, static_cast<int>(std::max<std::uint64_t>(1, limit / memory_per_arena)));
 }
 
 }  // namespace

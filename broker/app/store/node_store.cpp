@@ -306,7 +306,7 @@ Result<void> look_at_store(const Config& config, const Clock& clock, bool has_re
                                ": " + error.message() +
                                "; choose another with persistence_location"};
   }
-  store.queue_pages = std::make_unique<storage::PageFile>(config.persistence_location);
+  store.page_store = std::make_unique<storage::PageFile>(config.persistence_location);
   storage::RocksOptions options = rocks_options(config, store);
   options.file_system = file_system;
   options.has_unsynced_log = has_unsynced_writes(config.persistence_location);

@@ -47,8 +47,8 @@ struct LogDamage {
 
 struct NodeStore {
   storage::Horizon horizon;
-  std::unique_ptr<storage::PageStore> queue_pages;  // See QueueEntries.
-  mutable StoreDamage damage;                       // Readers report to it.
+  std::unique_ptr<storage::PageStore> page_store;  // For long queues, ended commands and dates.
+  mutable StoreDamage damage;                      // Readers report to it.
   LogGuard log_guard;
   struct {
     ErasureIndex index;

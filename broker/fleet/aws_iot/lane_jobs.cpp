@@ -361,8 +361,8 @@ bool LaneJobs::is_listening(LaneState& lane, BytesView device, BytesView topic) 
 
 bool LaneJobs::repeats_next(LaneState& lane, BytesView device, const Rows& listed) const {
   constexpr std::size_t recent_max = 10;
-  const auto is_withdrawn_job = [&](const CommandRow* row) {
-    return was_withdrawn_from_device(*row) && is_job(*row);
+  const auto is_withdrawn_job = [&](const CommandRow& row) {
+    return was_withdrawn_from_device(row) && is_job(row);
   };
   if (listed.empty())
     return std::ranges::any_of(lane.ledger().of(device, recent_max), is_withdrawn_job);

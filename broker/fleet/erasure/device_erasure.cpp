@@ -15,7 +15,7 @@ namespace naru::broker {
 namespace {
 
 bool knows_device(const LaneState& lane, BytesView device) {
-  return lane.devices().find_slot(device) != nullptr || lane.ledger().usage_of(device).bytes != 0 ||
+  return lane.devices().find_slot(device) != nullptr || lane.ledger().knows(device) ||
          std::ranges::any_of(lane.streams(),
                              [&](const auto& each) { return each.second.knows(device); });
 }
@@ -85,20 +85,21 @@ bool DeviceErasure::prepare(LaneState& lane, LaneParts& parts, UnitDraft& unit) 
 // A queue that outlived the row of a command would deliver it as a plain message after a restart.
 void DeviceErasure::erase_commands(LaneState& lane, LaneParts& parts, UnitDraft& unit) {
   Session* continuing = nullptr;
-  for (const CommandRow* row : lane.ledger().of(scope_.device, lane.ledger().ended())) {
-    Session* const session = scope_.is_whole() ? nullptr : lane.find_session(row->session);
-    const bool is_in_use = !has_ended(state_of(*row)) ||
-                           (session != nullptr && session->queue.is_open(row->queue_number));
-    const bool is_covered = scope_.contains(row->created_at);
+  lane.ledger().each_of(scope_.device, [&](const CommandRow& row) {
+    Session* const session = scope_.is_whole() ? nullptr : lane.find_session(row.session);
+    const bool is_in_use = !has_ended(state_of(row)) ||
+                           (session != nullptr && session->queue.is_open(row.queue_number));
+    const bool is_covered = scope_.contains(row.created_at);
     if (is_in_use || !is_covered) {
-      if (is_covered) report_.name(ErasureItem::left_commands, row->id);
-      erase_result(lane, parts, *row, unit);
-      continue;
+      if (is_covered) report_.name(ErasureItem::left_commands, row.id);
+      erase_result(lane, parts, row, unit);
+      return true;
     }
     if (session != nullptr) continuing = session;
-    parts.commands.erase(lane, *row, unit);
+    parts.commands.erase(lane, row, unit);
     report_.count(ErasureItem::commands);
-  }
+    return true;
+  });
   if (continuing != nullptr) parts.queues.save_cursor(lane, *continuing, unit);
 }
 

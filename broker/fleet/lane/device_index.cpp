@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/fleet/alert/watch_rows.hpp"
 #include "broker/session/leader/lane_clients.hpp"
 #include "broker/session/leader/lane_gateways.hpp"
 #include "storage/base/invariant.hpp"
@@ -15,6 +16,10 @@ constexpr std::size_t index_changes_min = 64;  // An index of any size outlasts 
 
 bool is_listed_before(DeviceIndex::Key a, DeviceIndex::Key b) {
   return a.last_seen != b.last_seen ? a.last_seen > b.last_seen : a.id < b.id;
+}
+
+std::size_t hash_of_tag(const DeviceTag& tag) {
+  return std::hash<Bytes>{}(name_in(tag.key, tag.value));
 }
 
 }  // namespace
@@ -113,6 +118,42 @@ void DeviceIndex::scan(LaneState& lane, Group group, const std::function<bool(Ke
   entries.erase(kept, at);
 }
 
+std::span<const DeviceIndex::Tagged> DeviceIndex::tagged(const LaneState& lane,
+                                                         const DeviceTag& tag, BytesView first) {
+  std::optional<std::vector<Tagged>>& all = tagged_[lane.lane()];
+  if (!all) {
+    all.emplace();
+    for (const auto& [device, row] : lane.devices().rows_of(DeviceRowKind::tags)) {
+      const DeviceTags own = decode_tags(&row);
+      for (const DeviceTag& each : own.tags) all->push_back({hash_of_tag(each), device});
+    }
+    std::ranges::sort(*all);
+  }
+  const std::size_t hash = hash_of_tag(tag);
+  return {std::ranges::lower_bound(*all, Tagged{hash, Bytes{first}}),
+          std::ranges::upper_bound(*all, hash, {}, &Tagged::tag_hash)};
+}
+
+std::span<const DeviceIndex::InboxEntry> DeviceIndex::inbox(const LaneState& lane) {
+  std::optional<std::vector<InboxEntry>>& all = inbox_[lane.lane()];
+  if (all) return *all;
+  all.emplace();
+  each_open_alerts(lane.devices(), {}, [&](const Bytes& device, std::vector<OpenAlert>& open) {
+    for (const OpenAlert& each : open)
+      all->push_back({each.acknowledged_at != 0, ~each.raised_at, device, each.name});
+    return true;
+  });
+  std::ranges::sort(*all);
+  return *all;
+}
+
+void DeviceIndex::note_row(LaneId lane, DeviceRowName name) {
+  if (name.kind == DeviceRowKind::presence) note_change(lane, name.id, Group::offline);
+  if (name.kind == DeviceRowKind::tags) tagged_[lane].reset();
+  if (name.kind == DeviceRowKind::alerts || name.kind == DeviceRowKind::alert_state)
+    inbox_[lane].reset();
+}
+
 void DeviceIndex::note_change(LaneId lane, BytesView device, Group group) {
   std::unique_ptr<Sorted>& sorted = groups_[lane][static_cast<std::size_t>(group)];
   if (!sorted || sorted->changed.contains(device)) return;
@@ -128,6 +169,8 @@ void DeviceIndex::note_change(LaneId lane, BytesView device) {
 
 void DeviceIndex::clear(LaneId lane) {
   for (std::unique_ptr<Sorted>& sorted : groups_[lane]) sorted.reset();
+  tagged_[lane].reset();
+  inbox_[lane].reset();
 }
 
 }  // namespace naru::broker

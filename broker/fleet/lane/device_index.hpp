@@ -4,6 +4,8 @@
 // the lane. The first scan() of a group builds its index. A change only notes the device's id, and
 // the next scan() sorts it in. Telemetry does not touch the index.
 //
+// It also sorts a lane's tags and its open alerts. Any change of those drops their index.
+//
 // No IO. Used on one shard. Owned by LaneFleet. An entry takes 16 bytes and the id. An index that
 // has many changes for its size is dropped, and so is that of a lane with a new leader.
 #pragma once
@@ -11,7 +13,9 @@
 #include <array>
 #include <functional>
 #include <set>
+#include <span>
 
+#include "broker/fleet/device/device_tags.hpp"
 #include "broker/fleet/lane/lane_presence.hpp"
 
 namespace naru::broker {
@@ -28,6 +32,20 @@ class DeviceIndex {
     BytesView id;
   };
   enum class Step : std::uint8_t { used, skipped, stop };
+  struct Tagged {
+    auto operator<=>(const Tagged&) const = default;
+
+    std::size_t tag_hash = 0;
+    Bytes device;
+  };
+  // The unacknowledged ones come first, and of each kind the newest.
+  struct InboxEntry {
+    auto operator<=>(const InboxEntry&) const = default;
+
+    bool is_acknowledged = false;
+    WallMillis age = 0;  // The complement of the time at which it was raised.
+    Bytes device, alert;
+  };
 
   DeviceIndex(LaneContext& context, const LaneClients& clients, const LanePresence& presence)
       : context_(context), clients_(clients), presence_(presence) {}
@@ -37,6 +55,12 @@ class DeviceIndex {
   void scan(LaneState& lane, Group group, const std::function<bool(Key)>& is_before,
             const std::function<Step(Key)>& visit);
 
+  // Returns the devices that have the tag, by id, from `first` on. A few others can be among them.
+  // Both results are valid until a row of the lane changes.
+  std::span<const Tagged> tagged(const LaneState& lane, const DeviceTag& tag, BytesView first);
+  std::span<const InboxEntry> inbox(const LaneState& lane);
+
+  void note_row(LaneId lane, DeviceRowName name);
   // Call when a device may have joined the group or moved in it. Without a group: any group.
   void note_change(LaneId lane, BytesView device, Group group);
   void note_change(LaneId lane, BytesView device);
@@ -70,6 +94,8 @@ class DeviceIndex {
   const LaneClients& clients_;
   const LanePresence& presence_;
   LaneLocal<std::array<std::unique_ptr<Sorted>, 3>> groups_{context_.leading};  // Null: not built.
+  LaneLocal<std::optional<std::vector<Tagged>>> tagged_{context_.leading};
+  LaneLocal<std::optional<std::vector<InboxEntry>>> inbox_{context_.leading};
 };
 
 }  // namespace naru::broker

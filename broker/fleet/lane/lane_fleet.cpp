@@ -132,8 +132,7 @@ void LaneFleet::on_resumed(BytesView device) {
 
 void LaneFleet::on_row_settled(LaneState& lane, DeviceRowName name, bool has_failed) {
   alerts_.on_row_settled(lane, name, has_failed);
-  if (name.kind == DeviceRowKind::presence)
-    index_.note_change(lane.lane(), name.id, DeviceIndex::Group::offline);
+  index_.note_row(lane.lane(), name);
   if (name.kind == DeviceRowKind::tags && !has_failed && context_.decides(lane.lane()))
     commands_.on_state(lane, name.id);
   // A replicated lane's write fails when its leader changes, and is then sent to the next one.

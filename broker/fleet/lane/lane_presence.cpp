@@ -176,6 +176,7 @@ void LanePresence::put_alone(LaneState& lane, BytesView device, const PresenceRo
   NARU_INVARIANT(!row.connected);  // A connection needs the event of record().
   UnitDraft unit{context_.units};
   rows_.put(lane, {DeviceRowKind::presence, device}, storage::encode_row(row), unit);
+  unit.follows_report();
   unit.submit(false);
 }
 
@@ -241,18 +242,17 @@ void LanePresence::sweep(LaneState& lane) {
   LaneNotes& notes = notes_[lane.lane()];
   std::vector<std::pair<Bytes, PresenceRow>> lost;
   std::vector<std::pair<WallMillis, Bytes>> offline;
-  lane.devices().each_row([&](DeviceRowName name, const Bytes& /*committed*/) {
-    if (name.kind != DeviceRowKind::presence || clients_.find_device(name.id) != nullptr) return;
-    std::optional<PresenceRow> row = latest(lane, name.id);
-    if (row && !row->connected && !has_session(lane, name.id)) {
+  for (const auto& [device, slot] : lane.devices().devices()) {
+    if (slot.presence.empty() || clients_.find_device(device) != nullptr) continue;
+    std::optional<PresenceRow> row = latest(lane, device);
+    if (row && !row->connected && !has_session(lane, device)) {
       // Its other row says which commands ChirpStack has.
-      if (row->protocol == PresenceRow::lorawan && !lane.ledger().open_of(name.id).empty()) return;
-      offline.emplace_back(row->last_seen, name.id);
+      if (row->protocol == PresenceRow::lorawan && !lane.ledger().open_of(device).empty()) continue;
+      offline.emplace_back(row->last_seen, device);
     } else if (row && row->connected && notes.attach_until <= context_.store_now) {
-      lost.emplace_back(name.id, std::move(*row));
+      lost.emplace_back(device, std::move(*row));
     }
-  });
-  std::ranges::sort(lost, {}, [](const auto& each) { return BytesView{each.first}; });
+  }
   for (auto& [device, row] : lost) {
     mark_lost(lane, row);
     record(lane, device, row);

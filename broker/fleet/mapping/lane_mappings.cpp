@@ -86,7 +86,7 @@ void LaneMappings::on_tick() {
   offered_with_ = context_.settings.fleet.mappings;
   presence_.on_mappings_changed();
   context_.each_lane([this](const LaneState& lane) {
-    lane.ledger().each([this](const CommandRow& command) {
+    lane.ledger().each_open([this](const CommandRow& command) {
       if (state_of(command) == CommandState::queued && claims(command))
         connected_.insert(command.device);
     });

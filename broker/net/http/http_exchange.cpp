@@ -22,7 +22,8 @@ HttpResponse response_to_error(const boost::system::error_code& error) {
   if (error == http::error::body_limit) {
     return refuse(
         413,
-        "the body is larger than 1 MiB, or 8 MiB for a file of tags; send less in one request");
+        "the body is larger than 1 MiB, 3 MiB for a campaign, or 8 MiB for a zone or tags; send "
+        "less in one request");
   }
   if (error == http::error::header_limit || error == http::error::need_more) {
     return refuse(431, "the header is larger than 16 KiB; send shorter paths and headers");

@@ -273,7 +273,7 @@ void LaneReplica::prepare_erase() {
     }
   }
   context_.routes.forget(lane());
-  state_ = std::make_unique<LaneState>(lane(), context_.settings.queue_pages);
+  state_ = std::make_unique<LaneState>(lane(), context_.settings.page_store);
   context_.tails.drop_through(lane(), UINT64_MAX);
   erases_ = true;
   led_term_ = 0;
@@ -467,7 +467,7 @@ void LaneReplica::load_snapshot(std::function<void(bool)> done) {
   context_.host.run_in_background(
       [loaded, store_time, &context = context_,
        only = LaneSelection{{lane()}, incoming_->entries}] {
-        *loaded = load_lanes(*context.store, context.horizon, context.settings.queue_pages, 0, only,
+        *loaded = load_lanes(*context.store, context.horizon, context.settings.page_store, 0, only,
                              store_time, true);
       },
       [this, loaded, done = std::move(done)] {

@@ -41,8 +41,7 @@ struct LaneReplicaContext {
 class LaneReplica final : public StateMachine {
  public:
   LaneReplica(LaneReplicaContext& context, LaneId lane)
-      : context_(context),
-        state_(std::make_unique<LaneState>(lane, context.settings.queue_pages)) {}
+      : context_(context), state_(std::make_unique<LaneState>(lane, context.settings.page_store)) {}
 
   // Recovery fills it before the first entry is applied.
   LaneState& state() { return *state_; }

@@ -36,7 +36,7 @@ struct ReplicationSettings {
   Duration replace_after = Seconds{600};
   // A member gets its lanes back once it has been reachable for this long.
   Duration settle_time = Seconds{5};
-  storage::PageStore* queue_pages = nullptr;  // See QueueEntries.
+  storage::PageStore* page_store = nullptr;  // For long queues, ended commands and dates.
   FaultSwitch<PlantedFault> planted;
 
   MemberNumber self() const { return raft.self; }

@@ -9,10 +9,11 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <set>
+#include <variant>
 
 #include "storage/base/bytes.hpp"
 #include "storage/base/clock.hpp"
+#include "storage/base/snapshot_map.hpp"
 
 namespace naru::broker {
 
@@ -55,9 +56,11 @@ inline BytesView chosen_id(const CommandSender& sender, BytesView stored) {
 }
 
 struct LimitedTokens {
-  std::shared_ptr<const std::set<Bytes>> ids{};  // Null until the node has read the record set.
-  std::uint64_t records_version = 0;             // The version at which `ids` is complete.
-  StoreMillis trusted_until = 0;  // From this time on, one of `ids` may have been revoked.
+  using Ids = SnapshotMap<Bytes, std::monostate>;
+
+  std::shared_ptr<const Ids> ids{};   // Null until the node has read the record set.
+  std::uint64_t records_version = 0;  // The version at which `ids` is complete.
+  StoreMillis trusted_until = 0;      // From this time on, one of `ids` may have been revoked.
 };
 
 }  // namespace naru::broker

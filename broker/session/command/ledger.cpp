@@ -3,7 +3,11 @@
 #include <algorithm>
 #include <array>
 #include <functional>
+#include <numeric>
 #include <tuple>
+
+#include "storage/base/check.hpp"
+#include "storage/tables/schema.hpp"
 
 namespace naru::broker {
 
@@ -11,6 +15,17 @@ namespace {
 constexpr std::array<std::string_view, command_state_count> state_names = {
     "queued", "sent",     "delivered", "accepted",  "running",   "succeeded",
     "failed", "rejected", "expired",   "cancelled", "superseded"};
+
+Bytes ended_key(BytesView device, BytesView id) { return (Bytes{device} + '\0').append(id); }
+
+CommandRow decode_ended(BytesView value) {
+  CommandRow row;
+  const bool is_whole = storage::decode_command(value, row);
+  NARU_CHECK(is_whole);
+  return row;
+}
+
+auto age_of(const CommandRow& row) { return std::tie(row.created_at, row.id); }
 }  // namespace
 
 std::string_view name(CommandState state) { return state_names[static_cast<std::size_t>(state)]; }
@@ -56,53 +71,54 @@ std::size_t memory_of(const CommandRow& row) {
 }
 
 void Ledger::Totals::add(const CommandRow& row) {
-  ++rows;
   usage.bytes += memory_of(row);
-  if (has_ended(state_of(row))) return;
   ++usage.open;
   newest_open_at = std::max(newest_open_at, row.created_at);
 }
 
 void Ledger::Totals::remove(const CommandRow& row) {
-  --rows;
   usage.bytes -= memory_of(row);
-  if (!has_ended(state_of(row)) && --usage.open == 0) newest_open_at = 0;
+  if (--usage.open == 0) newest_open_at = 0;
 }
 
 Ledger::Totals Ledger::totals_of(BytesView device) const {
   if (const auto stored = totals_.find(device); stored != totals_.end()) return stored->second;
   Totals totals;
-  const auto only = rows_.lower_bound(Place{device, false, {}});
-  if (only != rows_.end() && only->device == device) totals.add(*only);
+  const auto only = open_.lower_bound(Place{device, {}});
+  if (only != open_.end() && only->device == device) totals.add(*only);
   return totals;
 }
 
 void Ledger::store_totals(BytesView device, const Totals& totals) {
   const auto stored = totals_.find(device);
   if (stored == totals_.end()) {
-    if (totals.rows > 1) totals_.emplace(device, totals);
-  } else if (totals.rows > 1) {
+    if (totals.usage.open > 1) totals_.emplace(device, totals);
+  } else if (totals.usage.open > 1) {
     stored->second = totals;
   } else {
     totals_.erase(stored);
   }
 }
 
-void Ledger::count(const CommandRow& row, Totals& totals) {
-  totals.add(row);
-  bytes_ += memory_of(row);
-  if (!has_ended(state_of(row))) ++open_;
-  if (is_campaign_command(row.id)) ++campaigns_[row.id][static_cast<std::size_t>(state_of(row))];
+void Ledger::count(const CommandRow& row) {
+  const auto state = static_cast<std::size_t>(state_of(row));
+  ++counts_[state];
+  if (!has_ended(state_of(row))) bytes_ += memory_of(row);
+  if (is_campaign_command(row.id)) ++campaigns_[row.id][state];
 }
 
-void Ledger::uncount(const CommandRow& row, Totals& totals) {
-  totals.remove(row);
-  bytes_ -= memory_of(row);
-  if (!has_ended(state_of(row))) --open_;
+void Ledger::uncount(const CommandRow& row) {
+  const auto state = static_cast<std::size_t>(state_of(row));
+  --counts_[state];
+  if (!has_ended(state_of(row))) bytes_ -= memory_of(row);
   if (!is_campaign_command(row.id)) return;
   const auto counts = campaigns_.find(row.id);
-  --counts->second[static_cast<std::size_t>(state_of(row))];
+  --counts->second[state];
   if (counts->second == StateCounts{}) campaigns_.erase(counts);
+}
+
+std::size_t Ledger::ended() const {
+  return std::accumulate(counts_.begin(), counts_.end(), std::size_t{0}) - open();
 }
 
 Ledger::StateCounts Ledger::campaign_counts(BytesView id) const {
@@ -116,62 +132,107 @@ WallMillis Ledger::newest_open_at(BytesView device) const {
   return totals_of(device).newest_open_at;
 }
 
-// A changed row keeps its address.
 void Ledger::put(const CommandRow& row) {
   if (row.steps.empty()) return;
-  Totals totals = totals_of(row.device);
-  const auto old = totals.rows == 0 ? rows_.end() : locate(row.device, row.id);
-  if (old == rows_.end()) {
-    rows_.insert(row);
+  if (has_ended(state_of(row))) {
+    const auto old = ended_.put(ended_key(row.device, row.id), storage::encode_command(row));
+    old ? uncount(decode_ended(*old)) : void(erase_open(row.device, row.id));
   } else {
-    uncount(*old, totals);
-    const auto next = std::next(old);
-    auto node = rows_.extract(old);
-    node.value() = row;
-    rows_.insert(next, std::move(node));
+    put_open(row);
   }
-  count(row, totals);
+  count(row);
+  unload();
+}
+
+void Ledger::put_open(const CommandRow& row) {
+  Totals totals = totals_of(row.device);
+  if (const auto old = open_.find(Place{row}); old != open_.end()) {
+    uncount(*old);
+    totals.remove(*old);
+    const auto next = std::next(old);
+    auto node = open_.extract(old);
+    node.value() = row;
+    open_.insert(next, std::move(node));
+  } else {
+    if (find(row.device, row.id) != nullptr) erase(row.device, row.id);
+    open_.insert(row);
+  }
+  totals.add(row);
   store_totals(row.device, totals);
 }
 
-void Ledger::erase(BytesView device, BytesView id) {
-  const auto found = locate(device, id);
-  if (found == rows_.end()) return;
+bool Ledger::erase_open(BytesView device, BytesView id) {
+  const auto found = open_.find(Place{device, id});
+  if (found == open_.end()) return false;
   Totals totals = totals_of(device);
-  uncount(*found, totals);
+  uncount(*found);
+  totals.remove(*found);
   store_totals(device, totals);
-  rows_.erase(found);
+  open_.erase(found);
+  return true;
 }
 
-Ledger::Rows::const_iterator Ledger::locate(BytesView device, BytesView id) const {
-  const auto near = rows_.lower_bound(Place{device, false, id});
-  if (near == rows_.end() || near->device != device) return rows_.end();
-  return near->id == id ? near : rows_.find(Place{device, true, id});
+void Ledger::erase(BytesView device, BytesView id) {
+  if (erase_open(device, id)) return;
+  if (const auto old = ended_.erase(ended_key(device, id))) uncount(decode_ended(*old));
+  unload();
 }
 
 const CommandRow* Ledger::find(BytesView device, BytesView id) const {
-  const auto found = locate(device, id);
-  return found == rows_.end() ? nullptr : &*found;
+  if (const auto found = open_.find(Place{device, id}); found != open_.end()) return &*found;
+  if (const auto found = loaded_.find(Place{device, id}); found != loaded_.end()) return &*found;
+  const std::optional<Bytes> value = ended_.find(ended_key(device, id));
+  return value ? &*loaded_.insert(decode_ended(*value)).first : nullptr;
 }
 
-std::vector<const CommandRow*> Ledger::open_of(BytesView device) const { return of(device, 0); }
+void Ledger::each_ended(BytesView from, const Visitor& visit) const {
+  ended_.each_from(from, [&](BytesView, BytesView value) { return visit(decode_ended(value)); });
+}
 
-std::vector<const CommandRow*> Ledger::of(BytesView device, std::size_t ended_max) const {
-  std::vector<const CommandRow*> rows;
-  const auto add_rows = [&](bool is_ended) {
-    for (auto at = rows_.lower_bound(Place{device, is_ended, {}});
-         at != rows_.end() && at->device == device && has_ended(state_of(*at)) == is_ended; ++at)
-      rows.push_back(&*at);
+void Ledger::each_of(BytesView device, const Visitor& visit, BytesView id_prefix) const {
+  const auto step = [&](const CommandRow& row) {
+    return row.device == device && row.id.starts_with(id_prefix) && visit(row);
   };
-  const auto age = [](const CommandRow* row) { return std::tie(row->created_at, row->id); };
-  if (ended_max != 0) add_rows(true);
-  if (rows.size() > ended_max) {
-    const auto last = rows.begin() + static_cast<std::ptrdiff_t>(ended_max);
-    std::ranges::nth_element(rows, last, std::greater{}, age);
-    rows.erase(last, rows.end());
+  for (auto at = open_.lower_bound(Place{device, id_prefix});
+       at != open_.end() && at->device == device && at->id.starts_with(id_prefix); ++at) {
+    if (!visit(*at)) return;
   }
-  add_rows(false);
-  std::ranges::sort(rows, {}, age);
+  each_ended(ended_key(device, id_prefix), step);
+}
+
+void Ledger::each(const std::function<void(const CommandRow&)>& visit) const {
+  each_open(visit);
+  each_ended({}, [&](const CommandRow& row) { return visit(row), true; });
+}
+
+bool Ledger::knows(BytesView device) const {
+  bool is_known = false;
+  each_of(device, [&](const CommandRow&) { return is_known = true, false; });
+  return is_known;
+}
+
+std::vector<const CommandRow*> Ledger::open_of(BytesView device) const {
+  std::vector<const CommandRow*> rows;
+  for (auto at = open_.lower_bound(Place{device, {}}); at != open_.end() && at->device == device;
+       ++at)
+    rows.push_back(&*at);
+  std::ranges::sort(rows, {}, [](const CommandRow* row) { return age_of(*row); });
+  return rows;
+}
+
+std::vector<CommandRow> Ledger::of(BytesView device, std::size_t ended_max) const {
+  std::vector<CommandRow> rows;  // A heap, with the oldest on top.
+  each_of(device, [&](const CommandRow& row) {
+    if (!has_ended(state_of(row))) return true;
+    rows.push_back(row);
+    std::ranges::push_heap(rows, std::greater{}, age_of);
+    if (rows.size() <= ended_max) return true;
+    std::ranges::pop_heap(rows, std::greater{}, age_of);
+    rows.pop_back();
+    return true;
+  });
+  for (const CommandRow* const row : open_of(device)) rows.push_back(*row);
+  std::ranges::sort(rows, {}, age_of);
   return rows;
 }
 

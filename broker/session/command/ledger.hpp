@@ -3,8 +3,10 @@
 // Ledger holds the commands of the devices of one lane: which are open, which have ended, and
 // what may follow what. It knows nothing of queues and connections.
 //
-// Sans-IO. Lives on the lane's shard; not thread-safe. Owned by LaneState, by value.
-// Bounded by: the expiry of open commands, and the retention of ended ones.
+// Open commands are in memory. Ended ones are in a PagedMap, and are read when they are used.
+//
+// Reads and writes through PageStore only. Lives on the lane's shard; not thread-safe. Owned by
+// LaneState, by value.
 //
 //   queued -> sent -> delivered -> accepted -> running -> succeeded | failed | rejected
 //   any open state -> expired | cancelled | superseded
@@ -14,11 +16,13 @@
 
 #include <array>
 #include <compare>
+#include <functional>
 #include <map>
 #include <set>
 #include <vector>
 
 #include "broker/mqtt/routing/filter_index.hpp"
+#include "storage/tables/paged_map.hpp"
 #include "storage/tables/records.hpp"
 
 namespace naru::broker {
@@ -51,21 +55,30 @@ StoreMillis due_at(const CommandRow& row);
 // Until then its id cannot start another command.
 StoreMillis erase_at(const CommandRow& row, StoreMillis retention);
 
-// Returns about how much memory the row takes in a ledger.
+// Returns about how much memory the row of an open command takes in a ledger.
 std::size_t memory_of(const CommandRow& row);
 
 class Ledger {
  public:
   using StateCounts = std::array<std::uint64_t, command_state_count>;
+  // Returns false to end the walk. The row is valid only during the call.
+  using Visitor = std::function<bool(const CommandRow&)>;
+
+  explicit Ledger(storage::PageStore* pages = nullptr) : ended_(pages) {}
 
   void put(const CommandRow& row);
   void erase(BytesView device, BytesView id);
+  // The row of an open command keeps its address until it ends. That of an ended one is a copy,
+  // which lasts until the next unload() or change of the ledger.
   const CommandRow* find(BytesView device, BytesView id) const;
+  void unload() { loaded_.clear(); }
   // These return a device's commands, oldest first: the open ones, and the open ones together with
   // the newest `ended_max` ended ones.
   std::vector<const CommandRow*> open_of(BytesView device) const;
-  std::vector<const CommandRow*> of(BytesView device, std::size_t ended_max) const;
+  std::vector<CommandRow> of(BytesView device, std::size_t ended_max) const;
+  bool knows(BytesView device) const;
 
+  // Of open commands. An ended one counts against no limit.
   struct Usage {
     std::size_t open = 0, bytes = 0;
   };
@@ -73,57 +86,63 @@ class Ledger {
   // Returns a time at or after the creation of all open commands of the device, or 0.
   WallMillis newest_open_at(BytesView device) const;
   std::size_t bytes() const { return bytes_; }
-  std::size_t open() const { return open_; }
-  std::size_t ended() const { return rows_.size() - open_; }
+  std::size_t ended_memory() const { return ended_.memory(); }
+  std::size_t open() const { return open_.size(); }
+  std::size_t ended() const;
+  const StateCounts& counts() const { return counts_; }
   // Returns how many commands with this id are in each state. REQUIRES: is_campaign_command(id).
   StateCounts campaign_counts(BytesView id) const;
-  // Visits the commands device by device, and the open ones of a device first.
-  template <class Visitor>
-  void each(Visitor&& visit) const {
-    for (const CommandRow& row : rows_) visit(row);
+
+  // Each of these walks goes by device and id.
+  template <class OpenVisitor>
+  void each_open(OpenVisitor&& visit) const {
+    for (const CommandRow& row : open_) visit(row);
   }
+  // `from` is a device, which a zero and an id can follow.
+  void each_ended(BytesView from, const Visitor& visit) const;
+  // Visits the open commands, and then the ended ones whose ids begin with `id_prefix`.
+  void each_of(BytesView device, const Visitor& visit, BytesView id_prefix = {}) const;
+  // Visits the open commands, and then the ended ones.
+  void each(const std::function<void(const CommandRow&)>& visit) const;
 
  private:
-  // The ended commands of a device follow its open ones, so that the work for a connecting device
-  // does not grow with its history.
   struct Place {
-    Place(BytesView device_id, bool ended, BytesView command_id)
-        : device(device_id), is_ended(ended), id(command_id) {}
+    Place(BytesView device_id, BytesView command_id) : device(device_id), id(command_id) {}
     Place(const CommandRow& row)  // NOLINT(google-explicit-constructor): ByPlace takes both.
-        : Place(row.device, has_ended(state_of(row)), row.id) {}
+        : Place(row.device, row.id) {}
     auto operator<=>(const Place&) const = default;
 
-    BytesView device;
-    bool is_ended;
-    BytesView id;
+    BytesView device, id;
   };
   struct ByPlace {
     using is_transparent = void;
     bool operator()(const Place& a, const Place& b) const { return a < b; }
   };
   using Rows = std::set<CommandRow, ByPlace>;
-  // Of the commands of one device.
+  // Of the open commands of one device.
   struct Totals {
     void add(const CommandRow& row);
     void remove(const CommandRow& row);
 
-    std::size_t rows = 0;
     Usage usage;
     WallMillis newest_open_at = 0;
   };
 
-  Rows::const_iterator locate(BytesView device, BytesView id) const;
   Totals totals_of(BytesView device) const;
   void store_totals(BytesView device, const Totals& totals);
-  void count(const CommandRow& row, Totals& totals);
-  void uncount(const CommandRow& row, Totals& totals);
+  void put_open(const CommandRow& row);
+  bool erase_open(BytesView device, BytesView id);  // Returns false if there is no such command.
+  void count(const CommandRow& row);
+  void uncount(const CommandRow& row);
 
-  Rows rows_;
-  // Only of devices that have several commands. A campaign gives most devices their only one.
+  Rows open_;
+  storage::PagedMap ended_;  // By device, zero, id.
+  mutable Rows loaded_;      // The ended commands that find() has returned.
+  // Only of devices that have several open commands. A campaign gives most devices their only one.
   std::map<Bytes, Totals, std::less<>> totals_;
+  StateCounts counts_{};
   std::map<Bytes, StateCounts, std::less<>> campaigns_;  // By command id.
-  std::size_t open_ = 0;
-  std::size_t bytes_ = 0;  // The sum of memory_of() over all rows.
+  std::size_t bytes_ = 0;                                // The sum of memory_of() over open_.
 };
 
 }  // namespace naru::broker

@@ -27,6 +27,7 @@ enum class PlantedFault : std::uint8_t {
   job_without_guard,    // A job is handed out although its guard fails.
   ignore_late_reply,    // A device's final reply does not replace `expired`.
   keep_ended_commands,  // The ledger keeps a command beyond its retention.
+  hold_finished_work,   // Ended commands stay in memory.
 
   // Of sinks.
   hide_sink_stall,         // A stalled sink reports that it delivers.

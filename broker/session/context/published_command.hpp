@@ -27,9 +27,12 @@ struct PublishedCommand {
   Bytes topic, payload, address;
   MqttSender sender;  // Its user is empty if the client can have no grant.
   std::shared_ptr<const CommandGrants> grants;
-  std::uint64_t age_ms = 0;                 // As the publish states it.
+  std::uint64_t age_ms = 0;                 // As the publish states it, and behind a pause.
   std::optional<std::uint32_t> expiry_s{};  // Its Message Expiry Interval.
   Instant arrival;
+  // Set if the acknowledgement cannot state a refusal. A limit that passes then pauses the sender.
+  bool waits_for_room = false;
+  std::weak_ptr<void> open_connection{};  // Expires when the connection ends.
 };
 
 struct CommandAnswer {
@@ -39,6 +42,7 @@ struct CommandAnswer {
   Bytes id{};  // That of the API request, which the broker may have chosen.
   // Set if the refusal says nothing about an earlier publish of the same command.
   bool ignores_ledger = false;
+  Duration paused{};  // How long the request has waited for a quota.
 };
 
 }  // namespace naru::broker

@@ -70,7 +70,7 @@ struct ShardSettings : DeliverySettings {
   bool may_defer_writes = false;     // See CommitUnit::is_deferrable.
   Duration idle_sweep{0};            // If set, the time between sweeps while nothing is committed.
   TextMap<std::size_t> stream_keys;  // The most keys of a stream in one lane.
-  storage::PageStore* queue_pages = nullptr;  // See QueueEntries.
+  storage::PageStore* page_store = nullptr;  // For long queues, ended commands and dates.
   RuleSnapshot rules;
   FleetSettings fleet;
 

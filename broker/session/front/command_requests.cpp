@@ -17,6 +17,7 @@ namespace {
 using mqtt::ReasonCode;
 
 constexpr std::size_t quoted_name_bytes = 1'024;
+constexpr Millis sender_break{100};  // A sender that is silent for this long has caught up.
 
 MqttSender sender_of_publish(const FleetSettings& fleet, const Connection& c,
                              BytesView properties) {
@@ -93,6 +94,11 @@ bool CommandRequests::on_publish(Connection& c, const mqtt::Publish& publish, bo
   if (refusal) {
     on_answer(request, *refusal, live);
   } else {
+    request.waits_for_room = !c.is_v5() || publish.qos == mqtt::Qos::at_most_once;
+    Sender& asking = senders_[c.id];
+    if (context_.now - asking.answered_at > sender_break) asking.lateness = {};
+    request.age_ms += static_cast<std::uint64_t>(asking.lateness / Millis{1});
+    request.open_connection = asking.open;
     requests_.push_back(std::move(request));
     c.reading.block(ReadBlock::command_request);
   }
@@ -145,6 +151,12 @@ std::optional<CommandAnswer> CommandRequests::screen(const Connection& c,
 
 void CommandRequests::on_answer(const PublishedCommand& request, const CommandAnswer& answer,
                                 LiveSink& live) {
+  if (const auto found = senders_.find(request.connection); found != senders_.end()) {
+    Sender& asking = found->second;
+    const Duration working = context_.now - request.arrival - answer.paused;
+    asking.lateness = std::max(asking.lateness + answer.paused - working, Duration{0});
+    asking.answered_at = context_.now;
+  }
   const bool has_failed = mqtt::is_failure(answer.reason);
   if (has_failed) publish_refusal(request, answer, live);
   Connection* const c = context_.find_live(request.connection);

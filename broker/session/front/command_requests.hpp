@@ -4,7 +4,8 @@
 // states of a stored command come from its lane; see session/leader/sender_reports.hpp.
 //
 // A connection has one request at a time, and is not read meanwhile. Its commands therefore keep
-// their order.
+// their order. The requests that follow a paused one without a break may have waited as long, which
+// counts as their age: a pause must not make a command run later than its sender allowed.
 //
 // No IO. Used on one shard's thread and owned by Front.
 #pragma once
@@ -37,13 +38,22 @@ class CommandRequests {
   bool on_pubrel(Connection& c, mqtt::PacketId id) {
     return !unreleased_.empty() && complete(c, id);
   }
-  void release(const Connection& c) { unreleased_.erase(c.id); }
+  void release(const Connection& c) {
+    unreleased_.erase(c.id);
+    senders_.erase(c.id);
+  }
 
   // Each request needs one on_answer().
   std::vector<PublishedCommand> take_requests() { return std::exchange(requests_, {}); }
   void on_answer(const PublishedCommand& request, const CommandAnswer& answer, LiveSink& live);
 
  private:
+  struct Sender {
+    std::shared_ptr<void> open = std::make_shared<bool>();  // See PublishedCommand.
+    Duration lateness{};  // Grows with each pause, and shrinks with the time of other requests.
+    Instant answered_at;
+  };
+
   // Returns why the client must not use the topic for results, or an empty string.
   Bytes check_response_topic(const Connection& c, BytesView topic);
   // Returns a refusal if the publish is no request that the API has to decide.
@@ -60,6 +70,7 @@ class CommandRequests {
   Authorizer& authorizer_;
   Publisher& publisher_;
   std::vector<PublishedCommand> requests_;  // Until the end of this event loop iteration.
+  std::map<ConnectionId, Sender> senders_;
   std::map<ConnectionId, std::set<mqtt::PacketId>> unreleased_;  // Of QoS 2. No set is empty.
 };
 

@@ -242,6 +242,10 @@ void Handshake::decide(Connection& c, mqtt::Connect& connect, const mqtt::Frame&
     return;
   }
   const ReasonCode reason = identify(c, connect, admission);
+  static_assert(limits::client_id_bytes == 1'024);
+  if (reason == ReasonCode::client_identifier_not_valid &&
+      connect.client_id.size() > limits::client_id_bytes)
+    return reject(c, reason, "the client id exceeds 1,024 bytes");
   if (reason != ReasonCode::success) return reject(c, reason);
   if (ban_check().rejects_authenticated(c)) return;
   Bytes mounted;

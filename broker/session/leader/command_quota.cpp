@@ -17,7 +17,7 @@ constexpr std::uint64_t token_commands_max = 32;  // Open ones, of one device.
 Bytes beyond_share(const char* subject, std::uint64_t bytes) {
   return Bytes{subject} + " would exceed their share of memory_limit, " +
          std::to_string(bytes / 1024) +
-         " KiB; use smaller payloads, lower command_retention or raise memory_limit";
+         " KiB; use smaller payloads, cancel some or raise memory_limit";
 }
 
 // `added_per_lane` is what each lane is about to get.
@@ -29,14 +29,14 @@ Bytes check_node_share(const LaneContext& context, std::uint64_t memory,
   const std::uint64_t of_node =
       of_shard * context.settings.shards * (context.units.is_replicated() ? replicated_copies : 1);
   return of_node > memory / node_share
-             ? beyond_share("the commands of all devices", memory / node_share)
+             ? beyond_share("the open commands of all devices", memory / node_share)
              : Bytes{};
 }
 
 Bytes check_large(const LaneContext& context, std::uint64_t memory, std::uint64_t of_device,
                   std::size_t size) {
   if (of_device + size <= memory / device_share) return check_node_share(context, memory);
-  return beyond_share("the commands of this device", memory / device_share);
+  return beyond_share("the open commands of this device", memory / device_share);
 }
 
 }  // namespace
@@ -47,7 +47,7 @@ Bytes check_command_quota(const LaneContext& context, Ledger::Usage device, std:
     return "the device has 10,000 open commands; cancel some, or wait until they end";
   if (payload > small_payload_bytes) return check_large(context, memory, device.bytes, payload);
   if (device.bytes > memory / small_device_share)
-    return beyond_share("the commands of this device", memory / small_device_share);
+    return beyond_share("the open commands of this device", memory / small_device_share);
   return context.settings.low_memory ? check_node_share(context, memory) : Bytes{};
 }
 
@@ -65,16 +65,24 @@ Bytes check_token_quota(const LaneContext& context, CommandSenders::Usage token,
   }
   const bool is_small = payload <= small_payload_bytes;
   if (settings.max_queued_bytes != 0 && (token.open != 0 || !is_small) &&
-      token.open_bytes + payload > settings.max_queued_bytes / token_share) {
+      token.bytes + payload > settings.max_queued_bytes / token_share) {
     return "the open commands of this token would exceed an eighth of max_queued_bytes; cancel "
            "some, or use smaller payloads";
   }
   const std::uint64_t memory = settings.limits.node_memory;
   const std::uint64_t share = memory / (is_small ? small_device_share : device_share) / token_share;
   if (token.bytes + payload > share)
-    return beyond_share("the commands of this token for this device", share);
+    return beyond_share("the open commands of this token for this device", share);
   return is_small && !settings.low_memory ? Bytes{}
                                           : check_node_share(context, memory / token_node_share);
+}
+
+bool fits_empty_quotas(const ShardSettings& settings, std::size_t payload) {
+  if (payload <= small_payload_bytes) return true;
+  const std::uint64_t of_device = settings.limits.node_memory / device_share;
+  const std::uint64_t of_queue =
+      settings.max_queued_bytes != 0 ? settings.max_queued_bytes : of_device;
+  return payload <= std::min(of_device, of_queue) / token_share;
 }
 
 Bytes check_campaign_quota(const LaneContext& context, std::uint64_t bytes, bool is_limited) {

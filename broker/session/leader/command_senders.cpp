@@ -65,20 +65,16 @@ CommandSenders::Account& CommandSenders::charge(const CommandRow& command,
   Account& account = accounts_.of(command.device)[{command.device, sender.token_id}];
   account.sender = sender;
   const std::size_t size = memory_of(command);
-  account.bytes = account.bytes + size - std::exchange(account.sizes[command.id], size);
-  if (has_ended(state_of(command))) {
-    account.open.erase(command.id);
-    account.deferred.erase({command.created_at, command.id});
-  } else {
-    account.open.insert(command.id);
-  }
+  account.bytes = account.bytes + size - std::exchange(account.open[command.id], size);
   return account;
 }
 
 void CommandSenders::note(const LaneState& lane, const CommandRow& command) {
+  if (has_ended(state_of(command))) return forget(command);
   const CommandSender sender = find(lane, command);
-  if (sender.is_limited && !charge(command, sender).open.empty())
-    watch(sender, right_of(sender, command));
+  if (!sender.is_limited) return;
+  charge(command, sender);
+  watch(sender, right_of(sender, command));
 }
 
 void CommandSenders::forget(const CommandRow& command) {
@@ -86,12 +82,12 @@ void CommandSenders::forget(const CommandRow& command) {
   for (auto at = accounts.lower_bound({command.device, {}});
        at != accounts.end() && at->first.first == command.device; ++at) {
     Account& account = at->second;
-    const auto size = account.sizes.find(command.id);
-    if (size == account.sizes.end()) continue;
+    const auto size = account.open.find(command.id);
+    if (size == account.open.end()) continue;
     account.bytes -= size->second;
-    account.sizes.erase(size);
-    account.open.erase(command.id);
-    if (account.sizes.empty()) accounts.erase(at);
+    account.open.erase(size);
+    account.deferred.erase({command.created_at, command.id});
+    if (account.open.empty()) accounts.erase(at);
     return;
   }
 }
@@ -105,7 +101,6 @@ CommandSenders::Usage CommandSenders::usage_of(BytesView device, BytesView token
     const Account& account = at->second;
     usage.open += account.open.size();
     usage.bytes += account.bytes;
-    for (const Bytes& id : account.open) usage.open_bytes += account.sizes.at(id);
   }
   return usage;
 }
@@ -150,6 +145,7 @@ bool CommandSenders::is_confirmed(const LaneState& lane, const CommandRow& comma
 }
 
 void CommandSenders::defer(const LaneState& lane, const CommandRow& command) {
+  if (has_ended(state_of(command))) return;
   const CommandSender sender = find(lane, command);
   charge(command, sender).deferred.emplace(command.created_at, command.id);
   watch(sender, right_of(sender, command));
@@ -157,7 +153,7 @@ void CommandSenders::defer(const LaneState& lane, const CommandRow& command) {
 
 void CommandSenders::decide_account(LaneState& lane, BytesView device, Account& account,
                                     std::vector<Decision>& decisions) {
-  for (const Bytes& id : account.open) {
+  for (const auto& [id, size] : account.open) {
     const CommandRow* const command = lane.ledger().find(device, id);
     if (command == nullptr) continue;  // note() follows its commit.
     const Right right = right_of(account.sender, *command);
@@ -181,7 +177,6 @@ std::vector<CommandSenders::Decision> CommandSenders::decide() {
   decide_at_ = never;
   context_.each_lane([&](LaneState& lane) {
     for (auto& [key, account] : accounts_[lane.lane()]) {
-      if (account.open.empty()) continue;
       if (decisions.size() >= sender_decisions_max || !context_.decides(lane.lane())) {
         decide_at_ = 0;
         return;

@@ -8,7 +8,7 @@
 //     derives this from the record set, so no revocation has to reach a lane.
 //   - Each token has an account of its own for each device, which no other caller's limits include.
 //
-// No IO. Used on one shard. Owned by LaneCommands. Bounded by the ledger.
+// No IO. Used on one shard. Owned by LaneCommands. Bounded by the open commands.
 #pragma once
 
 #include <map>
@@ -38,9 +38,7 @@ class CommandSenders {
     const CommandRow* command = nullptr;
     Right right = Right::valid;
   };
-  struct Usage {
-    std::size_t open = 0, open_bytes = 0, bytes = 0;
-  };
+  using Usage = Ledger::Usage;
 
   CommandSenders(LaneContext& context, DeviceRows& rows, const Publisher& publisher)
       : context_(context), rows_(rows), publisher_(publisher) {}
@@ -78,9 +76,8 @@ class CommandSenders {
 
   struct Account {
     CommandSender sender;
-    std::map<Bytes, std::size_t> sizes;  // By the id of each command, open or ended.
-    std::size_t bytes = 0;               // The sum of `sizes`.
-    std::set<Bytes> open;
+    std::map<Bytes, std::size_t> open;  // The size of each open command, by its id. Never empty.
+    std::size_t bytes = 0;              // The sum of those sizes.
     std::set<std::pair<WallMillis, Bytes>> deferred;  // Time of creation and id.
   };
   using Accounts = std::map<std::pair<Bytes, Bytes>, Account>;  // By device and token id.

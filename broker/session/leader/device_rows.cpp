@@ -61,9 +61,10 @@ std::set<std::pair<DeviceRowKind, Bytes>> DeviceRows::names_of(const LaneState& 
                                                                BytesView device) const {
   std::set<std::pair<DeviceRowKind, Bytes>> names;
   const auto add = [&](DeviceRowName name) {
-    if (name.device() == device && latest(lane, name) != nullptr) names.emplace(name.kind, name.id);
+    if (latest(lane, name) != nullptr) names.emplace(name.kind, name.id);
   };
-  lane.devices().each_row([&](DeviceRowName name, const Bytes& /*value*/) { add(name); });
+  lane.devices().each_row_of(device,
+                             [&](DeviceRowName name, const Bytes& /*value*/) { add(name); });
   const DeviceSlot* const slot = lane.devices().find_slot(device);
   if (slot == nullptr || !slot->pending) return names;
   add({DeviceRowKind::state, device});

@@ -31,7 +31,7 @@ class DeviceRows {
   StateChangeLog& changes() { return changes_; }
   // Returns the number of rows that latest() finds.
   std::size_t count(const LaneState& lane, DeviceRowKind kind) const;
-  // Returns the kind and id of each row of the device that latest() finds. It scans the lane.
+  // Returns the kind and id of each row of the device that latest() finds.
   std::set<std::pair<DeviceRowKind, Bytes>> names_of(const LaneState& lane, BytesView device) const;
   // Returns the number of writes of the device's state and shadows that are not settled.
   std::size_t pending_documents(LaneId lane, BytesView device) const;

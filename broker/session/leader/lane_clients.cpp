@@ -64,7 +64,7 @@ void LaneClients::make_present(hop::Attach& attach, std::uint64_t epoch) {
   if (found != clients.present.end()) {
     **found = std::move(presence);
   } else {
-    clients.present.insert(std::make_unique<Presence>(std::move(presence)));
+    clients.add(std::move(presence));
   }
   const LaneId lane = cluster::lane_of(attach.client_id);
   context_.dues.cancel(DueKind::expiry, lane, attach.client_id);
@@ -82,6 +82,27 @@ const LaneGateways& LaneClients::gateways() const { return parts_.gateways; }
 const Presence* LaneClients::find_device(BytesView device) const {
   const LaneGateways::Attachment* const attachment = parts_.gateways.connecting(device);
   return attachment != nullptr ? &attachment->presence : find(device);
+}
+
+void LaneClients::Clients::add(Presence presence) {
+  present.insert(std::make_unique<Presence>(std::move(presence)));
+  in_order.clear();
+}
+
+void LaneClients::Clients::remove(PresenceSet::const_iterator presence) {
+  present.erase(presence);
+  in_order.clear();
+}
+
+std::span<const Presence* const> LaneClients::present_after(LaneId lane,
+                                                            BytesView client_id) const {
+  const Clients& clients = clients_[lane];
+  const auto id_of = [](const Presence* each) { return BytesView{each->client_id}; };
+  if (clients.in_order.empty()) {
+    for (const auto& each : clients.present) clients.in_order.push_back(each.get());
+    std::ranges::sort(clients.in_order, {}, id_of);
+  }
+  return {std::ranges::upper_bound(clients.in_order, client_id, {}, id_of), clients.in_order.end()};
 }
 
 bool LaneClients::begin_resend(BytesView client_id) {
@@ -108,7 +129,7 @@ Route LaneClients::route_of(LaneState& lane, BytesView client_id) const {
 }
 
 void LaneClients::part(LaneState& lane, Session& session) {
-  session.connection = 0;
+  lane.connect(session, 0);
   session.queue.detach();
   if (!session.work->deferred.empty()) {
     session.work.edit().deferred.clear();
@@ -245,7 +266,7 @@ void LaneClients::detach_now(hop::Detach& detach) {
   if (presence == clients.present.end()) return hear_goodbye(detach);
   if ((*presence)->connection != detach.connection && !by_name) return;
   const std::uint64_t epoch = (*presence)->epoch;
-  clients.present.erase(presence);
+  clients.remove(presence);
   const Bytes client_id = detach.client_id;
   Leave left{std::move(detach), epoch};
   leave(left);
@@ -282,7 +303,7 @@ void LaneClients::committed(LaneState& lane, const Bytes& client_id) {
       if (context_.settings.shares_by_publisher && session.connection == 0) {
         parts_.groups.give_back_lent(lane, session);
       }
-      session.connection = (*presence)->connection;
+      lane.connect(session, (*presence)->connection);
       session.epoch = (*presence)->epoch;
       request_instructions(context_, session);
       context_.notify(&DeviceEvents::on_session_resumed, lane, session);
@@ -411,7 +432,7 @@ void LaneClients::forget(LaneState& lane, const Bytes& client_id, UnitDraft& uni
   if (const auto found = present.find(client_id); found != present.end()) {
     const ConnectionId connection = (*found)->connection;
     context_.to_front(connection, hop::Evict{connection, administrative_action});
-    present.erase(found);
+    clients_.of(client_id).remove(found);
   }
   Client* const client = lane.find_client(client_id);
   if (client != nullptr && client->session) part(lane, *client->session);
@@ -508,8 +529,7 @@ void LaneClients::failed(LaneState& lane, const Bytes& client_id) {
   const Client* const client = lane.find_client(client_id);
   const std::uint64_t epoch = client == nullptr ? 0 : client->row.epoch;
   const auto presence = clients.present.find(client_id);
-  if (presence != clients.present.end() && (*presence)->epoch != epoch)
-    clients.present.erase(presence);
+  if (presence != clients.present.end() && (*presence)->epoch != epoch) clients.remove(presence);
   if (client != nullptr && !client->row.connected) {
     set_dues(lane, client_id, client->row);
   } else if (client != nullptr && !clients.present.contains(client_id)) {

@@ -46,6 +46,8 @@ class LaneClients {
   void lose(MemberNumber node);
 
   const PresenceSet& present_in(LaneId lane) const { return clients_[lane].present; }
+  // Returns those whose ids are after `client_id`, by id. It is valid until a client comes or goes.
+  std::span<const Presence* const> present_after(LaneId lane, BytesView client_id) const;
   const Presence* find(BytesView client_id) const;  // nullptr: it is not connected.
   // Also finds a device that is present through a gateway.
   const Presence* find_device(BytesView device) const;
@@ -104,7 +106,11 @@ class LaneClients {
   template <class Value>
   using ByClient = std::map<Bytes, Value, std::less<>>;
   struct Clients {
-    PresenceSet present;
+    void add(Presence presence);
+    void remove(PresenceSet::const_iterator presence);
+
+    PresenceSet present;                            // Changed only by add() and remove().
+    mutable std::vector<const Presence*> in_order;  // Empty, or all of `present` by id.
     ByClient<std::deque<ClientHop>>
         busy;                 // Their record is uncommitted, and these hops wait for it.
     ByClient<Leave> leaving;  // Until the disconnect is committed.

@@ -174,8 +174,10 @@ Ledger::Usage LaneCommands::usage_of(const LaneState& lane, BytesView device) co
   Ledger::Usage usage = lane.ledger().usage_of(device);
   for (const auto& [name, pending] : entries_of_device(latest_[lane.lane()], device)) {
     const CommandRow* const stored = lane.ledger().find(device, pending.row.id);
+    // One that is ending takes memory until that is committed.
+    if (stored != nullptr && has_ended(state_of(*stored))) continue;
     usage.bytes += memory_of(pending.row);
-    if (stored != nullptr) usage.bytes -= memory_of(*stored);
+    stored != nullptr ? usage.bytes -= memory_of(*stored) : ++usage.open;
   }
   return usage;
 }
@@ -432,8 +434,9 @@ void LaneCommands::follow(LaneState& lane, const CommandRow& row) {
   Session* const session = session_of(lane, row);
   if (has_ended(state_of(row))) {
     guards_.release(row);
-    context_.dues.set(DueKind::command, lane.lane(), name,
-                      erase_at(row, context_.settings.limits.command_retention));
+    context_.dues.cancel(DueKind::command, lane.lane(), name);
+    context_.dues.advance(DueKind::ended_commands, lane.lane(), row.device,
+                          erase_at(row, context_.settings.limits.command_retention));
     if (session != nullptr) withdraw(lane, *session, row);
     return;
   }
@@ -461,8 +464,9 @@ void LaneCommands::follow_open(LaneState& lane, BytesView device) {
 
 // Reviewing one command can send the others of its device, so all are held first.
 void LaneCommands::restart(LaneState& lane) {
-  lane.ledger().each([&](const CommandRow& row) { holds_.inherit(lane, row); });
-  lane.ledger().each([&](const CommandRow& row) { review(lane, row); });
+  lane.ledger().each_open([&](const CommandRow& row) { holds_.inherit(lane, row); });
+  lane.ledger().each_open([&](const CommandRow& row) { review(lane, row); });
+  lane.ledger().each_ended({}, [&](const CommandRow& row) { return follow(lane, row), true; });
 }
 
 void LaneCommands::reopen(LaneState& lane) {
@@ -475,8 +479,8 @@ void LaneCommands::reopen(LaneState& lane) {
 void LaneCommands::resume_where(LaneState& lane,
                                 const std::function<bool(const CommandRow&)>& is_due) {
   std::set<Bytes> devices;
-  lane.ledger().each([&](const CommandRow& row) {
-    if (!has_ended(state_of(row)) && is_due(row)) devices.insert(row.device);
+  lane.ledger().each_open([&](const CommandRow& row) {
+    if (is_due(row)) devices.insert(row.device);
   });
   for (const Bytes& device : devices) {
     for (const CommandRow* row : lane.ledger().open_of(device)) {
@@ -638,17 +642,35 @@ void LaneCommands::step(LaneState& lane, BytesView device, BytesView id, Command
 void LaneCommands::due(LaneState& lane, BytesView name) {
   const CommandRow* const row = find_by_name(lane, name);
   if (row == nullptr) return;
-  if (!has_ended(state_of(*row))) {
-    if (due_at(*row) > context_.store_now) return follow(lane, *row);
-    return step(lane, row->device, row->id, CommandState::expired, true);
-  }
+  if (has_ended(state_of(*row)) || due_at(*row) > context_.store_now) return follow(lane, *row);
+  step(lane, row->device, row->id, CommandState::expired, true);
+}
+
+// It reads all ended commands of the device. With many of them it therefore waits longer, and
+// erases several at once.
+void LaneCommands::erase_ended(LaneState& lane, BytesView device) {
+  constexpr std::size_t erased_max = 1'000, rows_per_pause = 100;
+  constexpr StoreMillis pause = 10'000, pause_max = 3'600'000;
   if (context_.settings.planted == PlantedFault::keep_ended_commands) return;
-  // Due again, in case this record is not committed.
-  context_.dues.set(DueKind::command, lane.lane(), name, context_.store_now + retry_after);
-  if (latest_[lane.lane()].contains(name)) return;  // A late result is being committed.
+  StoreMillis next = never_of<StoreMillis>();
+  std::size_t kept = 0, erased = 0;
   UnitDraft unit{context_.units};
-  erase(lane, *row, unit);
+  lane.ledger().each_of(device, [&](const CommandRow& row) {
+    if (!has_ended(state_of(row))) return true;
+    const StoreMillis at = erase_at(row, context_.settings.limits.command_retention);
+    // What is due stays so, in case its record is not committed.
+    next = std::min(next, at > context_.store_now ? at : context_.store_now + retry_after);
+    // A late result may be on its way to the disk.
+    if (at > context_.store_now || latest_[lane.lane()].contains(name_in(device, row.id)))
+      return ++kept, true;
+    erase(lane, row, unit);
+    return ++erased < erased_max;
+  });
   unit.submit(false);
+  const StoreMillis rest =
+      erased == erased_max ? 0 : std::min<StoreMillis>(kept / rows_per_pause * pause, pause_max);
+  context_.dues.set(DueKind::ended_commands, lane.lane(), device,
+                    std::max(next, context_.store_now + rest));
 }
 
 void LaneCommands::erase(LaneState& lane, const CommandRow& row, UnitDraft& unit) {
@@ -694,7 +716,8 @@ bool LaneCommands::is_writing(BytesView device) const {
 }
 
 void LaneCommands::committed(LaneState& lane, const CommandRow& row) {
-  if (!forget_latest(row)) return;
+  // A late result can store a command again whose erasure was on its way to the disk.
+  if (!forget_latest(row)) return has_ended(state_of(row)) ? follow(lane, row) : void();
   follow(lane, row);
   context_.notify(&DeviceEvents::on_command_settled, lane, row, false);
 }

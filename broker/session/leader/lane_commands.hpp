@@ -74,8 +74,10 @@ class LaneCommands {
   // The queue has sent it, or its device has it.
   void step(LaneState& lane, BytesView device, BytesView id, storage::CommandState state,
             bool urgent);
-  // Expires an open command or offers it again, or erases an ended one whose retention is over.
+  // Expires an open command or offers it again.
   void due(LaneState& lane, BytesView name);
+  // Erases the device's ended commands whose retention is over.
+  void erase_ended(LaneState& lane, BytesView device);
   void committed(LaneState& lane, const storage::CommandRow& row);
   // Its record was not written: tried again by retry().
   void failed(LaneState& lane, const storage::CommandRow& row);

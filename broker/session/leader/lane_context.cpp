@@ -25,7 +25,8 @@ cluster::LaneLog LaneContext::new_log(LaneId id) const {
 }
 
 void LaneContext::begin_lane(LaneId id) {
-  lanes[id] = std::make_unique<LaneState>(id, settings.queue_pages);
+  const bool has_pages = settings.planted != PlantedFault::hold_finished_work;
+  lanes[id] = std::make_unique<LaneState>(id, has_pages ? settings.page_store : nullptr);
   lanes[id]->log() = new_log(id);
 }
 

@@ -4,9 +4,11 @@
 // that expire, wills, commands that nobody answered, messages to be published once more.
 //
 // Sans-IO: store time goes in. Lives on one shard. Owned by LaneContext, by value.
-// Bounded by: one for each session, will, command and outbox that waits.
+// Bounded by: one for each session, will, open command and outbox that waits, and one for each
+// device that has ended commands.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 
 #include "broker/session/hop/hop_values.hpp"
@@ -16,12 +18,19 @@
 
 namespace naru::broker {
 
-enum class DueKind : char { expiry = 'e', will = 'w', command = 'c', outbox = 'o', pace = 'p' };
+enum class DueKind : char {
+  expiry = 'e',
+  will = 'w',
+  command = 'c',
+  ended_commands = 'f',
+  outbox = 'o',
+  pace = 'p'
+};
 
 struct Due {
   DueKind kind = DueKind::expiry;
   LaneId lane = 0;
-  Bytes name;  // Of a client, a command, an outbox or a pace.
+  Bytes name;  // Of a client, a command, a device, an outbox or a pace.
 };
 
 class LaneDues {
@@ -29,6 +38,11 @@ class LaneDues {
   // Replaces what was set for the same thing; never_of<StoreMillis>() takes it away.
   void set(DueKind kind, LaneId lane, BytesView name, StoreMillis at) {
     dues_.set(key_of(kind, lane, name), at);
+  }
+  // The same, unless an earlier time is set.
+  void advance(DueKind kind, LaneId lane, BytesView name, StoreMillis at) {
+    const Bytes key = key_of(kind, lane, name);
+    dues_.set(key, std::min(at, dues_.at(key)));
   }
   void cancel(DueKind kind, LaneId lane, BytesView name) { dues_.cancel(key_of(kind, lane, name)); }
   bool empty() const { return dues_.empty(); }

@@ -62,13 +62,13 @@ CommitUnit erase_lanes(const std::vector<LaneId>& lanes) {
 }
 
 Result<std::vector<LoadedLane>> load_lanes(const KvStore& store, Horizon& horizon,
-                                           PageStore* queue_pages, std::uint64_t node,
+                                           PageStore* page_store, std::uint64_t node,
                                            const LaneSelection& only,
                                            const std::function<StoreMillis(WallMillis)>& store_time,
                                            bool is_replicated) {
   std::vector<LoadedLane> loaded;
   for (const LaneId lane : only.lanes)
-    loaded.push_back({std::make_unique<LaneState>(lane, queue_pages), {}, {}});
+    loaded.push_back({std::make_unique<LaneState>(lane, page_store), {}, {}});
   const auto find = [&](LaneId lane) {
     return std::ranges::find_if(loaded,
                                 [&](const auto& each) { return each.state->lane() == lane; });

@@ -26,7 +26,7 @@ storage::CommitUnit erase_lanes(const std::vector<LaneId>& lanes);
 // store_time: when a record was appended that was received then. An error also where something is
 // missing.
 Result<std::vector<LoadedLane>> load_lanes(const storage::KvStore& store, storage::Horizon& horizon,
-                                           storage::PageStore* queue_pages, std::uint64_t node,
+                                           storage::PageStore* page_store, std::uint64_t node,
                                            const LaneSelection& only,
                                            const std::function<StoreMillis(WallMillis)>& store_time,
                                            bool is_replicated = false);

@@ -305,6 +305,7 @@ void LaneShard::on_time(Instant now, StoreMillis store_now, WallMillis wall) {
   swept_at_ = store_now;
   context_.units.shrink_spares();
   parts_->rows.shrink_spares();
+  context_.each_lane([](LaneState& lane) { lane.ledger().unload(); });
   if (context_.units.failing()) return;  // It would fail at once, and be due again at once.
   while (const auto next = context_.dues.take(store_now)) due(*next);
   parts_->expiry.sweep();
@@ -336,6 +337,7 @@ void LaneShard::due(const Due& due) {
     case DueKind::expiry:
     case DueKind::will: return parts_->clients.due(due.kind, lane, due.name);
     case DueKind::command: return parts_->commands.due(lane, due.name);
+    case DueKind::ended_commands: return parts_->commands.erase_ended(lane, due.name);
     case DueKind::outbox: return parts_->outboxes.due(due.lane, due.name);
     case DueKind::pace: return parts_->streams.paces().due(lane, due.name);
   }

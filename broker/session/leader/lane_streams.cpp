@@ -18,6 +18,9 @@ using namespace storage;  // NOLINT: the records are the vocabulary of this file
 
 namespace {
 constexpr std::uint64_t mark_every = 4'096;  // Records of a stream between two marks.
+// A lane remembers one key without records for so many bytes of memory_limit, which is about 4% of
+// it for a stream. A quiet device then keeps its sequence, and a new one begins at 1.
+constexpr std::uint64_t memory_per_spare_key = 1 << 20;
 }  // namespace
 
 LaneStreams::Name LaneStreams::name_of(const storage::Origin& origin, LaneId lane, BytesView stream,
@@ -196,7 +199,10 @@ void LaneStreams::trim(LaneState& lane, BytesView stream, std::uint64_t point, U
   if (point <= known.first()) return;
   unit.add(lane, StreamTrimmed{Bytes{stream}, point});
   known.reserve_trim(point);
-  add_mark(lane, known.mark(stream, most), unit);
+  const auto spare =
+      static_cast<std::size_t>(context_.settings.limits.node_memory / memory_per_spare_key);
+  std::optional<StreamMarked> forgetting = known.forget_keys(stream, most, spare);
+  add_mark(lane, forgetting ? std::move(*forgetting) : known.mark(stream, most), unit);
 }
 
 bool LaneStreams::clear(BytesView stream, std::uint64_t request) {

@@ -155,7 +155,7 @@ void LaneUnits::sync_deferred() {
 bool LaneUnits::is_deferrable(const PendingUnit& pending, const Batch& rows) {
   if (pending.request != 0 || !pending.replies.empty()) return false;
   if (pending.records.empty()) return !pending.retained.empty() && has_only_puts(rows);
-  if (!std::ranges::all_of(pending.records, is_telemetry)) return false;
+  if (!pending.follows_report && !std::ranges::all_of(pending.records, is_telemetry)) return false;
   // Once a stream's rows are deferred, a crash makes its offsets jump. Retention must not cause
   // that where every report is synced.
   if (std::ranges::any_of(pending.records, holds_report)) has_deferrable_reports_ = true;

@@ -124,6 +124,7 @@ class UnitDraft {
   void follow_earlier(LaneState& lane) { add(lane, storage::OriginForgotten{}); }
   void request(std::uint64_t number) { pending_.request = number; }  // Of the API.
   void changes_filters(std::size_t count) { pending_.filters = count; }
+  void follows_report() { pending_.follows_report = true; }
   void retains(BytesView topic) { pending_.retained = Bytes{topic}; }
   void takes_from_spool(const SpoolPlace& place) { pending_.spooled = place; }
   storage::Batch& rows() { return unit_.rows; }

@@ -35,7 +35,8 @@ struct PendingUnit {
   Bytes retained;                     // The topic whose retained message it stores.
   std::optional<SpoolPlace> spooled;  // What it takes out of the spool.
   std::size_t bytes = 0, filters = 0;
-  bool is_abandoned = false;  // A lane of it is no longer led here, so its outcome is unknown.
+  bool follows_report = false;  // It may be lost together with a report that is not synced.
+  bool is_abandoned = false;    // A lane of it is no longer led here, so its outcome is unknown.
 };
 struct Leave {
   hop::Detach detach;

@@ -27,8 +27,7 @@ std::vector<storage::Body> hold_after_rollback(LaneState& lane, WallMillis now) 
     const auto& row = std::get<storage::ConsumerPut>(each);
     lane.load_consumer(row.stream, row.consumer, row.cursor);
   }
-  lane.ledger().each([&](const CommandRow& command) {
-    if (has_ended(state_of(command))) return;
+  lane.ledger().each_open([&](const CommandRow& command) {
     holds.push_back(CommandHolds::record_of_hold(command, now));
     lane.load_device_row(std::get<storage::DevicePut>(holds.back()));
   });

@@ -21,6 +21,27 @@ void replace_counted(Bytes& row, BytesView value, std::size_t& count) {
   row = value;
 }
 
+// A row of the kind `mapped` ends with its open command.
+bool belongs_to_command(DeviceRowKind kind) {
+  using enum DeviceRowKind;
+  constexpr std::array kinds{sender,      mqtt_sender, guard, waiting_guard,
+                             timed_guard, hold,        pause, measurement_times};
+  return std::ranges::count(kinds, kind) != 0;
+}
+
+Bytes paged_key_of(DeviceRowName name) {
+  return Bytes{name.id} + '\0' + static_cast<char>(name.kind);
+}
+
+DeviceRowName name_of_paged(BytesView key) {
+  return {static_cast<DeviceRowKind>(key.back()), key.substr(0, key.size() - 2)};
+}
+
+void visit_slot(BytesView id, const DeviceSlot& slot, const DeviceTable::RowVisitor& visit) {
+  if (!slot.presence.empty()) visit({DeviceRowKind::presence, id}, slot.presence);
+  if (!slot.state.empty()) visit({DeviceRowKind::state, id}, slot.state);
+}
+
 }  // namespace
 
 DeviceTable DeviceTable::copy_rows() const {
@@ -35,6 +56,8 @@ DeviceTable DeviceTable::copy_rows() const {
   copy.presence_rows_ = presence_rows_;
   copy.state_rows_ = state_rows_;
   copy.others_ = others_;
+  copy.of_commands_ = of_commands_;
+  copy.command_rows_ = command_rows_;
   copy.log_ = log_;
   copy.deferred_ = deferred_;
   copy.deferred_bytes_ = deferred_bytes_;
@@ -77,6 +100,11 @@ const Bytes* DeviceTable::find(const DeviceSlot& slot, DeviceRowName name) const
     return row.empty() ? nullptr : &row;
   }
   if (slot.other_rows == 0) return nullptr;
+  if (belongs_to_command(name.kind)) {
+    if (count(name.kind) == 0) return nullptr;
+    std::optional<Bytes> row = of_commands_.find(paged_key_of(name));
+    return row ? &(found_ = std::move(*row)) : nullptr;
+  }
   const Rows& rows = rows_of(name.kind);
   const auto found = rows.find(name.id);
   return found == rows.end() ? nullptr : &found->second;
@@ -88,12 +116,65 @@ void DeviceTable::put(DeviceRowName name, BytesView value) {
     replace_counted(slot.presence, value, presence_rows_);
   } else if (name.kind == DeviceRowKind::state) {
     set_state(slot, value, false);
+  } else if (belongs_to_command(name.kind)) {
+    put_of_command(slot, name, value);
   } else if (value.empty()) {
     if (others_[name.kind].erase(Bytes{name.id}) != 0) --slot.other_rows;
   } else if (others_[name.kind].insert_or_assign(Bytes{name.id}, Bytes{value}).second) {
     ++slot.other_rows;
   }
   erase_if_empty(name.owner(), slot);
+}
+
+void DeviceTable::put_of_command(DeviceSlot& slot, DeviceRowName name, BytesView value) {
+  const Bytes key = paged_key_of(name);
+  if (value.empty() ? of_commands_.erase(key) : of_commands_.put(key, value)) {
+    --slot.other_rows;
+    --command_rows_[name.kind];
+  }
+  if (value.empty()) return;
+  ++slot.other_rows;
+  ++command_rows_[name.kind];
+}
+
+void DeviceTable::each_row(const RowVisitor& visit) const {
+  for (const auto& [id, slot] : devices_) visit_slot(id, slot, visit);
+  for (const auto& [kind, rows] : others_) {
+    for (const auto& [id, value] : rows) visit({kind, id}, value);
+  }
+  of_commands_.each_from({}, [&](BytesView key, BytesView value) {
+    visit(name_of_paged(key), Bytes{value});
+    return true;
+  });
+}
+
+// The ids that have this device are the device itself, and directly after it those with a zero.
+void DeviceTable::each_row_of(BytesView device, const RowVisitor& visit) const {
+  const auto of_device = [device](const auto& by_id) {
+    return std::ranges::subrange{by_id.lower_bound(device),
+                                 by_id.lower_bound(Bytes{device} + '\1')};
+  };
+  for (const auto& [id, slot] : of_device(devices_)) visit_slot(id, slot, visit);
+  for (const auto& [kind, rows] : others_) {
+    for (const auto& [id, value] : of_device(rows)) visit({kind, id}, value);
+  }
+  of_commands_.each_from(device, [&](BytesView key, BytesView value) {
+    const DeviceRowName name = name_of_paged(key);
+    if (name.device() == device) visit(name, Bytes{value});
+    return name.device() == device;
+  });
+}
+
+std::size_t DeviceTable::memory() const {
+  constexpr std::size_t node_bytes = 64;  // The links of a tree's node, and the allocator's share.
+  std::size_t bytes = of_commands_.memory() + deferred_bytes_;
+  for (const auto& [id, slot] : devices_)
+    bytes += node_bytes + sizeof(Devices::value_type) + slot.presence.size() + slot.state.size();
+  for (const auto& [kind, rows] : others_) {
+    for (const auto& [id, value] : rows)
+      bytes += node_bytes + sizeof(Rows::value_type) + value.size();
+  }
+  return bytes;
 }
 
 Client& DeviceTable::find_or_add_client(BytesView id) {
@@ -190,6 +271,8 @@ const DeviceTable::Rows& DeviceTable::rows_of(DeviceRowKind kind) const {
 std::size_t DeviceTable::count(DeviceRowKind kind) const {
   if (kind == DeviceRowKind::presence) return presence_rows_;
   if (kind == DeviceRowKind::state) return state_rows_;
+  if (const auto paged = command_rows_.find(kind); paged != command_rows_.end())
+    return paged->second;
   const auto rows = others_.find(kind);
   return rows == others_.end() ? 0 : rows->second.size();
 }

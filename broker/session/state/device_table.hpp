@@ -6,7 +6,10 @@
 // A leader applies each state change at once. A replica defers the changes, since a compaction
 // usually makes them obsolete before anything reads its states.
 //
-// No IO. Owned by LaneState. The lane's leader bounds the number of rows.
+// The rows that belong to a command last as long as it does, so they are in a PagedMap.
+//
+// Reads and writes through PageStore only. Owned by LaneState. The lane's leader bounds the number
+// of rows.
 #pragma once
 
 #include <boost/unordered/unordered_flat_set.hpp>
@@ -16,6 +19,7 @@
 
 #include "broker/session/state/device_slot.hpp"
 #include "broker/text/text_map.hpp"
+#include "storage/tables/paged_map.hpp"
 #include "storage/tables/state_changes.hpp"
 
 namespace naru::broker {
@@ -30,7 +34,9 @@ class DeviceTable {
   using Devices = std::map<Bytes, DeviceSlot, std::less<>>;
   using Rows = std::map<Bytes, Bytes, std::less<>>;  // By id.
 
-  DeviceTable() = default;
+  using RowVisitor = std::function<void(DeviceRowName, const Bytes&)>;
+
+  explicit DeviceTable(storage::PageStore* pages = nullptr) : of_commands_(pages) {}
   DeviceTable(const DeviceTable&) = delete;
   DeviceTable(DeviceTable&&) = default;
   DeviceTable& operator=(const DeviceTable&) = delete;
@@ -46,6 +52,7 @@ class DeviceTable {
   void erase_if_empty(BytesView id, const DeviceSlot& slot);
 
   // Each returns null if there is no such row. The row's next change invalidates the pointer.
+  // For a row of a command, so does the next search for such a row.
   const Bytes* find(DeviceRowName name) const;
   const Bytes* find(const DeviceSlot& slot, DeviceRowName name) const;
   // An empty value deletes the row.
@@ -75,23 +82,16 @@ class DeviceTable {
   // It includes the slots that have only pending writes.
   const Devices& devices() const { return devices_; }
   std::size_t count(DeviceRowKind kind) const;
-  // REQUIRES: the kind is neither presence nor state.
+  // REQUIRES: the kind is neither presence nor state, and not that of a command.
   const Rows& rows_of(DeviceRowKind kind) const;
-  // Returns the names of the device's shadows or commands that have a row of this kind.
+  // Returns the names of the device's shadows that have a row of this kind.
   std::vector<BytesView> names_under(DeviceRowKind kind, BytesView device) const;
 
-  // Calls visit(name, value) for each row.
-  template <class Visitor>
-  void each_row(const Visitor& visit) const {
-    for (const auto& [id, device] : devices_) {
-      if (!device.presence.empty())
-        visit(DeviceRowName{DeviceRowKind::presence, id}, device.presence);
-      if (!device.state.empty()) visit(DeviceRowName{DeviceRowKind::state, id}, device.state);
-    }
-    for (const auto& [kind, rows] : others_) {
-      for (const auto& [id, value] : rows) visit(DeviceRowName{kind, id}, value);
-    }
-  }
+  void each_row(const RowVisitor& visit) const;
+  // Visits the rows whose DeviceRowName::device() is this one.
+  void each_row_of(BytesView device, const RowVisitor& visit) const;
+  // Returns about how much memory the table takes without its clients. It visits every device.
+  std::size_t memory() const;
 
  private:
   struct SlotHash : TextHash {
@@ -104,6 +104,7 @@ class DeviceTable {
     bool operator()(BytesView id, Devices::iterator slot) const { return id == slot->first; }
   };
 
+  void put_of_command(DeviceSlot& slot, DeviceRowName name, BytesView value);
   void note_logged(const storage::StatesChanged& record);
   bool apply_all(std::span<const storage::StatesChanged> records);
   bool apply(const storage::StateChange& change);
@@ -113,6 +114,9 @@ class DeviceTable {
   boost::unordered_flat_set<Devices::iterator, SlotHash, SlotEqual> index_;  // Of all devices_.
   std::size_t presence_rows_ = 0, state_rows_ = 0, client_count_ = 0;
   std::map<DeviceRowKind, Rows> others_;
+  storage::PagedMap of_commands_;  // By id, zero, kind.
+  std::map<DeviceRowKind, std::size_t> command_rows_;
+  mutable Bytes found_;  // The row of a command that find() has returned.
   ChangeLog log_;
   std::vector<storage::StatesChanged> deferred_;
   std::size_t deferred_bytes_ = 0;

@@ -62,7 +62,11 @@ struct LaneState::Applier {
     client.session = std::make_unique<Session>();
     client.session->number = body.row.number;
     client.session->client_id = body.client_id;
-    if (is_group(body.client_id)) client.session->group = std::make_unique<Group>();
+    if (is_group(body.client_id)) {
+      client.session->group = std::make_unique<Group>();
+      ++lane.groups_;
+    }
+    lane.queued_.insert(body.row.number);  // A start and copy() fill its queue directly.
     lane.sessions_[body.row.number] = client.session.get();
   }
   void operator()(const SessionErased& body) const {
@@ -104,7 +108,8 @@ struct LaneState::Applier {
         session->lent[reference.number] = {place_of(view.origin)};
       }
       session->queue.enqueue(reference.number, std::move(entry), reference.subscription_ids,
-                             lane.queue_pages_);
+                             lane.page_store_);
+      lane.queued_.insert(reference.session);
       effects.sendable.push_back(reference.session);
     }
   }
@@ -198,10 +203,33 @@ void LaneState::end_session(Client& client, Effects& effects) {
   if (client.session->group) {
     client.session->group->receipts.append_to(effects.received);
     effects.dropped_with_groups += queue.waiting();
+    --groups_;
   }
+  connect(*client.session, 0);
   effects.ended.push_back(number);
+  queued_.erase(number);
   sessions_.erase(number);
   client.session.reset();
+}
+
+void LaneState::connect(Session& session, ConnectionId connection) {
+  if (std::exchange(session.connection, connection) != 0) --connected_;
+  if (connection != 0) ++connected_;
+}
+
+void LaneState::count_sessions(SessionTally& tally) const {
+  tally.sessions += sessions_.size() - groups_;
+  tally.connected += connected_;
+  tally.visited += queued_.size();
+  erase_if(queued_, [&](SessionNumber number) {
+    const SessionQueue& queue = sessions_.at(number)->queue;
+    const std::uint64_t waiting = queue.waiting();
+    tally.messages += waiting;
+    tally.bytes += queue.bytes();
+    tally.in_flight += queue.in_flight();
+    tally.longest = std::max(tally.longest, waiting);
+    return queue.last() == queue.acked_through();
+  });
 }
 
 Client* LaneState::find_client(BytesView client_id) {
@@ -232,7 +260,8 @@ StreamLane& LaneState::stream(BytesView name) {
     }
   }
   const auto found = streams_.find(name);
-  return found != streams_.end() ? found->second : streams_[Bytes{name}];
+  if (found != streams_.end()) return found->second;
+  return streams_.try_emplace(Bytes{name}, page_store_).first->second;
 }
 
 // A start reads what lies behind the mark; a step that may come again has to be there.
@@ -284,7 +313,7 @@ std::uint64_t LaneState::oldest_journal_number() const {
 }
 
 std::unique_ptr<LaneState> LaneState::copy() const {
-  auto lane = std::make_unique<LaneState>(lane_, queue_pages_);
+  auto lane = std::make_unique<LaneState>(lane_, page_store_);
   lane->devices_ = devices_.copy_rows();
   lane->devices_.apply_deferred();
   for (const auto& [client_id, client] : clients()) {

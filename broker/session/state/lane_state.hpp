@@ -82,11 +82,18 @@ struct Pace {
   std::optional<storage::PaceRow> reserved;  // With what is under way there.
 };
 
+struct SessionTally {
+  std::uint64_t sessions = 0, connected = 0;
+  std::uint64_t messages = 0, bytes = 0, in_flight = 0;  // In queues.
+  std::uint64_t longest = 0;                             // Messages in the longest queue.
+  std::uint64_t visited = 0;                             // Queues, as a measure of the work.
+};
+
 class LaneState {
  public:
-  // Long queues keep most of their entries in `queue_pages`, if that is given.
-  explicit LaneState(LaneId lane = 0, storage::PageStore* queue_pages = nullptr)
-      : lane_(lane), queue_pages_(queue_pages) {}
+  // Long queues, ended commands and the dates of streams use `page_store`, if that is given.
+  explicit LaneState(LaneId lane = 0, storage::PageStore* page_store = nullptr)
+      : lane_(lane), page_store_(page_store), ledger_(page_store), devices_(page_store) {}
 
   // Applies a committed record; journal_number is of the entry that holds its message, 0 if
   // none. A record that was applied before changes nothing. REQUIRES: index order.
@@ -94,7 +101,7 @@ class LaneState {
              const storage::MessageRef& message, Effects& effects);
 
   LaneId lane() const { return lane_; }
-  storage::PageStore* queue_pages() const { return queue_pages_; }
+  storage::PageStore* page_store() const { return page_store_; }
   cluster::LaneLog& log() { return log_; }
   const cluster::LaneLog& log() const { return log_; }
 
@@ -117,6 +124,11 @@ class LaneState {
   // the records that store the gaps.
   std::vector<storage::ConsumerPut> skip_lost_offsets(WallMillis now);
   const Bytes* consumer(BytesView stream, BytesView consumer) const;
+
+  // Leader: sets the connection of a session; 0 for none.
+  void connect(Session& session, ConnectionId connection);
+  // Visits only the sessions that have got a message since a call found their queue empty.
+  void count_sessions(SessionTally& tally) const;
 
   auto clients() const { return devices_.clients(); }
   std::size_t client_count() const { return devices_.client_count(); }
@@ -159,9 +171,11 @@ class LaneState {
   void free_packet_id(std::uint64_t id, const storage::OutboxRow& row);
 
   LaneId lane_ = 0;
-  storage::PageStore* queue_pages_ = nullptr;
+  storage::PageStore* page_store_ = nullptr;
   cluster::LaneLog log_;
   boost::unordered_flat_map<SessionNumber, Session*> sessions_;
+  std::size_t groups_ = 0, connected_ = 0;                   // Among sessions_.
+  mutable boost::unordered_flat_set<SessionNumber> queued_;  // Any other has an empty queue.
   boost::unordered_flat_map<std::uint64_t, Outbox> outboxes_;
   std::set<Seen> seen_;
   Ledger ledger_;

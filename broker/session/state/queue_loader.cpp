@@ -23,11 +23,11 @@ void QueueLoader::add(const LaneState& lane, Session& session, const storage::Re
   position.entry.options = reference.options;
   position.entry.note_lifetime(message);
   if (reference.number == queue.last() + 1) {
-    append(session, reference.number, std::move(position), lane.queue_pages());
+    append(session, reference.number, std::move(position), lane.page_store());
     return;
   }
   EarlyPositions& early = early_[{lane.lane(), session.number}];
-  early.pages = lane.queue_pages();
+  early.pages = lane.page_store();
   early.session = &session;
   early.by_number.insert_or_assign(reference.number, std::move(position));
 }

@@ -8,6 +8,7 @@
 #include <catch2/catch.hpp>
 
 #include "storage/base/rng.hpp"
+#include "test/support/memory_pages.hpp"
 
 namespace naru::broker::stream_lane_test {
 namespace {
@@ -89,6 +90,24 @@ TEST_CASE("Keys without a record make room, and nobody has a sequence twice", "[
   CHECK(restarted.reserve("other").sequence == 4);
 }
 
+TEST_CASE("A trim forgets the keys that it leaves without a record, beyond a few", "[stream]") {
+  StreamLane lane;
+  for (const char* key : {"a", "a", "b", "c", "d"}) {
+    const StreamLane::Place place = lane.reserve(key);
+    lane.apply(record(place.offset, key, place.sequence), wall);
+  }
+  lane.reserve_trim(4);
+  CHECK_FALSE(lane.forget_keys("s", 5, 2));
+  lane.reserve_trim(5);
+  const auto mark = lane.forget_keys("s", 5, 2);
+  REQUIRE(mark);
+  lane.apply(storage::StreamTrimmed{"s", 5});
+  lane.apply(*mark);
+  CHECK(lane.keys() == 1);
+  CHECK(lane.reserve("d").sequence == 2);
+  CHECK(lane.reserve("a").sequence == 3);
+}
+
 TEST_CASE("The mark of a trim restores the keys of records that were deleted early", "[stream]") {
   StreamLane leader, replica;
   leader.apply({1, 7}, "early", 10, 1'000);
@@ -168,18 +187,23 @@ TEST_CASE("A retention of seconds does not wait for a minute", "[stream]") {
 TEST_CASE("The dates of a year are few, never early and little late", "[stream]") {
   constexpr StoreMillis step = 40'000, start = 0 - 999 * hour;  // Before this store began.
   const StoreMillis retention = GENERATE(as<StoreMillis>{}, 48, 720) * hour;
-  StreamDates dates;
+  test::MemoryPages pages{1'024, 5};
+  StreamDates dates{&pages};
+  std::size_t memory = 0;
   std::uint64_t stored = 0, fewest = UINT64_MAX, most = 0;
   for (std::uint64_t offset = 1; offset < 8'760 * hour / step; ++offset) {
     const StoreMillis now = start + offset * step;
     if (const auto until = dates.reserve(now)) dates.add_stored(offset, *until), ++stored;
     dates.trim(dates.expired_end(now - retention, offset + 1));
     most = std::max(most, offset - dates.first(0));
+    memory = std::max(memory, dates.memory());
     if (offset * step > retention) fewest = std::min(fewest, offset - dates.first(0));
   }
   CHECK(fewest * step >= retention);
   CHECK(most * step <= retention + std::max(2 * minute, retention / 2'000));
   CHECK(stored < 3'000 * (8'760 * hour / retention));
+  CHECK(memory < 10'000);
+  CHECK(pages.size() < 150);
 }
 
 TEST_CASE("After a start, a redriven record still ends a run", "[stream]") {

@@ -2,6 +2,10 @@
 //
 // Memory, rows and timers return to their level. The fleet falls silent for longer than every
 // retention. What a node then has may depend on the number of its clients, but not on its past.
+//
+// That level is blind to finished work: its retention is over by then, and a new process loads the
+// same rows. A simulated fleet also finishes too little to exceed the spare bytes. A copy of a lane
+// therefore gets the commands and dates of a busy week, which must add almost no memory.
 #include "broker/session/front/front.hpp"
 #include "storage/base/byte_reader.hpp"
 #include "storage/tables/stream_packs.hpp"
@@ -34,6 +38,7 @@ class LevelCheck final : public Part {
   bool is_busy() const override { return world_.now() < busy_until_; }
 
   void check() override {
+    for (Server* const server : world_.servers()) check_finished_work(*server);
     for (const auto& client : world_.clients()) client->set_network(false);
     // A slow sweep reports a connection whose end a full disk has refused. Skipped time does not
     // advance that sweep, so its event can come in the last step.
@@ -70,6 +75,39 @@ class LevelCheck final : public Part {
   bool has_records() const {
     return std::ranges::any_of(world_.servers(),
                                [](Server* server) { return !find_records(*server).empty(); });
+  }
+
+  // A copy shares the stored pages, so it takes as much memory as the lane itself.
+  static std::int64_t memory_of_lane(const broker::LaneState& lane) {
+    const std::int64_t before = heap_bytes();
+    const std::unique_ptr<broker::LaneState> copy = lane.copy();
+    return heap_bytes() - before;
+  }
+
+  void check_finished_work(Server& server) {
+    constexpr std::int64_t commands = 2'000;
+    constexpr std::int64_t level = 48 << 10;  // Three open pages, an index, and a table of streams.
+    std::unique_ptr<broker::LaneState> lane;
+    server.node()->shard(0).lanes().each_lane([&](const broker::LaneState& led) {
+      if (!lane) lane = led.copy();
+    });
+    if (!lane) return;
+    const std::int64_t before = memory_of_lane(*lane);
+    storage::CommandRow row;
+    row.device = "plug";
+    row.steps = {{storage::CommandState::succeeded, world_.wall()}};
+    for (std::uint64_t number = 1; number <= commands; ++number) {
+      row.id = std::to_string(commands + number);
+      lane->ledger().put(row);
+      lane->devices().put({storage::DeviceRowKind::sender, broker::name_in(row.device, row.id)},
+                          "automation");
+      lane->stream("plugs").apply(storage::StreamDated{"plugs", number, number * minute_ms});
+    }
+    const std::int64_t added = memory_of_lane(*lane) - before;
+    world_.trace(server.name, " keeps a week of finished work in ", added, " bytes");
+    if (added > level)
+      world_.fail(server.name + " keeps a week of finished work in " + std::to_string(added) +
+                  " bytes of memory");
   }
 
   void check_timers(Server& server) {

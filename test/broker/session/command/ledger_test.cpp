@@ -8,6 +8,7 @@
 #include <catch2/catch.hpp>
 
 #include "storage/base/rng.hpp"
+#include "test/support/memory_pages.hpp"
 
 namespace naru::broker::ledger_test {
 namespace {
@@ -69,7 +70,7 @@ TEST_CASE("A list has all open commands and the newest ended ones", "[ledger]") 
     ledger.put(row("c" + std::to_string(i), CommandState::failed, i));
   }
   std::vector<Bytes> ids;
-  for (const CommandRow* each : ledger.of("car", 2)) ids.push_back(each->id);
+  for (const CommandRow& each : ledger.of("car", 2)) ids.push_back(each.id);
   CHECK(ids == std::vector<Bytes>{"open", "c59", "c60"});
   CHECK(ledger.find("car", "c1") != nullptr);
 }
@@ -77,7 +78,8 @@ TEST_CASE("A list has all open commands and the newest ended ones", "[ledger]") 
 TEST_CASE("The ledger's totals equal those of its rows after any change", "[ledger]") {
   const std::vector<Bytes> devices{"car", "car1", "van"}, ids{"a", "campaign-x", "campaign-y", "z"};
   Rng rng{GENERATE(1u, 2u, 3u)};
-  Ledger ledger;
+  test::MemoryPages pages{128, 5};
+  Ledger ledger{&pages};
   std::map<std::pair<Bytes, Bytes>, CommandRow> model;
   for (int step = 0; step < 400; ++step) {
     CommandRow changed = row(ids[rng.below(ids.size())],
@@ -94,14 +96,16 @@ TEST_CASE("The ledger's totals equal those of its rows after any change", "[ledg
 
     std::map<Bytes, Ledger::Usage> usages;
     std::map<Bytes, Ledger::StateCounts> counts;
+    Ledger::StateCounts all_counts{};
     std::size_t open = 0, bytes = 0;
     for (const auto& [name, each] : model) {
       const CommandRow* const found = ledger.find(each.device, each.id);
       REQUIRE((found != nullptr && found->result == each.result));
       ++counts[each.id][static_cast<std::size_t>(state_of(each))];
+      ++all_counts[static_cast<std::size_t>(state_of(each))];
+      if (has_ended(state_of(each))) continue;
       usages[each.device].bytes += memory_of(each);
       bytes += memory_of(each);
-      if (has_ended(state_of(each))) continue;
       ++usages[each.device].open;
       ++open;
       REQUIRE(ledger.newest_open_at(each.device) >= each.created_at);
@@ -110,9 +114,12 @@ TEST_CASE("The ledger's totals equal those of its rows after any change", "[ledg
       REQUIRE(ledger.usage_of(device).open == usages[device].open);
       REQUIRE(ledger.usage_of(device).bytes == usages[device].bytes);
       REQUIRE(ledger.open_of(device).size() == usages[device].open);
+      const auto first = model.lower_bound({device, {}});
+      REQUIRE(ledger.knows(device) == (first != model.end() && first->first.first == device));
     }
     for (const char* id : {"campaign-x", "campaign-y"})
       REQUIRE(ledger.campaign_counts(id) == counts[id]);
+    REQUIRE(ledger.counts() == all_counts);
     REQUIRE(ledger.open() == open);
     REQUIRE(ledger.ended() == model.size() - open);
     REQUIRE(ledger.bytes() == bytes);

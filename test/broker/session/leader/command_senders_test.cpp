@@ -3,6 +3,7 @@
 // Goal: a limited token's command is delivered only while the shard knows that the token is valid.
 // Method: the core of one shard and one connection, with lists of tokens that the test supplies.
 
+#include "broker/session/leader/command_quota.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "test/broker/session/leader/command_dialogue.hpp"
 
@@ -25,9 +26,10 @@ struct Rental : Bench {
     core.end_turn();
     commit();
   }
-  void know(std::set<Bytes> ids, std::uint64_t version, StoreMillis trusted_until) {
-    core.lanes().commands().senders().use_tokens(
-        {std::make_shared<const std::set<Bytes>>(std::move(ids)), version, trusted_until});
+  void know(const std::set<Bytes>& ids, std::uint64_t version, StoreMillis trusted_until) {
+    const auto known = std::make_shared<LimitedTokens::Ids>();
+    for (const Bytes& id : ids) known->put(id, {});
+    core.lanes().commands().senders().use_tokens({known, version, trusted_until});
     turn(2'000);
     commit();
   }
@@ -53,6 +55,22 @@ TEST_CASE("A command waits until its token is known, and delays no other", "[ses
   CHECK(rental.delivered() == 1);
   rental.know({"r"}, token_version, 10'000);
   CHECK(rental.delivered() == 0);
+}
+
+TEST_CASE("An uncommitted command counts as open", "[session][command]") {
+  Rental rental{0};
+  storage::CommandRow row;
+  row.device = Bytes{device};
+  row.steps = {{CommandState::queued, 1'000}};
+  for (std::size_t number = 1; number < open_commands_max; ++number) {
+    row.id = std::to_string(number);
+    rental.lane().ledger().put(row);
+  }
+  NewCommand command{Bytes{device}, "last", "unlock", "null", {}, 60'000, 60'000};
+  CHECK(rental.core.lanes().check_room(command).empty());
+  rental.core.lanes().submit(command, 1);
+  command.id = "beyond";
+  CHECK(rental.core.lanes().check_room(command).find("10,000") != Bytes::npos);
 }
 
 TEST_CASE("A command that arrives after the revocation is cancelled", "[session][command]") {
