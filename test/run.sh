@@ -45,6 +45,7 @@ STAGES=(
   "system-rest       | the system tests that take too long for the gate"
   "raft-node         | the MQTT and command tests on a replicated cluster of one node"
   "whole-fleet       | all features together, with kills, against a model"
+  "aging             | a home and a replicated fleet, for 400 days of a fast clock"
   "browser           | Chromium drives each page of the dashboard"
   "keycloak          | staff sign in at a real Keycloak"
   "deployment        | the image, the Helm chart, the alert rules and the Grafana dashboard"
@@ -101,7 +102,7 @@ QUICK="$SOURCE_CHECKS build-release unit system"
 DEFAULT="build-basic unit $SIMULATORS basic-system kill-loop"
 ALL="build-release $PRODUCT_TESTS"
 GATE="$SOURCE_CHECKS build-release fuzz-targets $PRODUCT_TESTS deployment archive sinks faults
-      planted-faults demo build-asan system-asan whole-fleet-asan"
+      planted-faults demo aging build-asan system-asan whole-fleet-asan"
 
 # The groups of --long: name | stages. NAME:K/N is the Kth of N parts of a stage.
 LONG=(
@@ -116,6 +117,7 @@ LONG=(
   "system-rest     | build-release system-rest"
   "raft-node       | build-release raft-node"
   "whole-fleet     | build-release whole-fleet"
+  "aging           | build-release aging"
   "faults          | build-release faults:1/2"
   "faults-2        | build-release faults:2/2"
   "proxy-faults    | build-release proxy-faults:1/2"

@@ -14,6 +14,7 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "system" / "harness"))
 
+from aging import page_file_bytes
 from command_devices import UNLOCK, reply, take_commands
 from fleet_load import ask, connect_cars, raise_file_limit
 from http_api import client_of, with_api
@@ -190,6 +191,24 @@ def measure_pi(small):
             f"{node.memory_kib('VmHWM') / 1024:.0f} MiB", "64 MiB")
 
 
+def measure_finished(small):
+    cars, campaigns = [f"car{n}" for n in range(2_000 if small else 20_000)], 40
+    body = {"devices": cars, "command": {**UNLOCK, "expires_s": 1}}
+    with contextlib.closing(Server(with_api("memory_limit 1G"), SECTIONS)) as node:
+        api = client_of(node.start(), "commander")
+        for number in range(1, campaigns + 1):
+            api.post("/v1/campaigns", body).expect(201)
+            ended = number * len(cars)
+            wait_until(lambda n=ended: node.status()["commands"]["ended"] == n, 120, "the end")
+            if number in (1, campaigns // 2, campaigns):
+                row(f"Memory, and the file of pages, with {ended:,} finished commands",
+                    f"{node.memory_kib('RssAnon') / 1024:.0f} MiB, "
+                    f"{page_file_bytes(node) >> 20} MiB", "none")
+        node.terminate()
+        row("Start with them", f"{milliseconds_of(node.start) / 1000:.1f} s", "none")
+
+
 if __name__ == "__main__":
     run_parts(__doc__, {"fleet": measure_fleet, "latency": measure_latency,
-                        "round-trip": measure_round_trip, "storm": measure_storm, "pi": measure_pi})
+                        "round-trip": measure_round_trip, "storm": measure_storm, "pi": measure_pi,
+                        "finished": measure_finished})

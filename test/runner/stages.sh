@@ -17,10 +17,12 @@ DEMO=test/system/demo
 SITE=test/system/guide_site
 SINKS=test/system/sinks
 WHOLE_FLEET=test/system/whole_fleet
+AGING=test/system/aging
 # The system tests that have no stage of their own.
 FUNCTIONAL=(test/system --ignore "$KAFKA" --ignore "$FAULTS" --ignore "$REPLICATED_FAULTS"
   --ignore "$UPGRADE" --ignore "$BROWSER" --ignore "$DEPLOYMENT" --ignore "$SINKS"
-  --ignore "$WHOLE_FLEET" --ignore "$ARCHIVE" --ignore "$DEMO" --ignore "$SITE")
+  --ignore "$WHOLE_FLEET" --ignore "$ARCHIVE" --ignore "$DEMO" --ignore "$SITE"
+  --ignore "$AGING")
 # A run without an option builds these programs, and runs these system tests.
 BASIC_PROGRAMS=(narud naru naru_unit naru_sim naru_kill_loop)
 BASIC_TESTS=(
@@ -383,10 +385,19 @@ stage_deviations() {
 
 # ---- measurements, which run with nothing beside them
 
+stage_aging() {
+  needs $RELEASE/narud $RELEASE/naru || return 1
+  if [ "$NARU_TEST_MODE" = long ]; then
+    NARU_MEASURE=1 run_pytest 2 $AGING --timeout 7200 -rP
+  else
+    run_pytest 0 $AGING -m 'not long'
+  fi
+}
+# The system tests run in their short forms.
 stage_measures() {
   needs $RELEASE/narud $RELEASE/naru $RELEASE/naru_unit || return 1
   NARU_MEASURE=1 run_catch2 1 $RELEASE/naru_unit '[measures]' &&
-    NARU_MEASURE=1 NARU_TEST_MODE=gate run_pytest 0 test/system -m measures  # Their short forms.
+    NARU_MEASURE=1 NARU_TEST_MODE=gate run_pytest 0 test/system -m measures --ignore $AGING
 }
 
 stage_floods() {

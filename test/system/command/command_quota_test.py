@@ -1,10 +1,9 @@
-"""Commands and their results take only a share of memory_limit."""
+"""Open commands and their results take only a share of memory_limit."""
 import json
 
 import pytest
 
 from command_devices import await_command, send_command, take_commands
-from narud_server import wait_until
 from raw_mqtt import V5
 
 pytestmark = pytest.mark.unsanitized  # A sanitizer's own memory is above the limit.
@@ -13,7 +12,7 @@ LARGE = "x" * 1_000_000
 
 
 def post(broker, device, **fields):
-    body = {"name": "map", "payload": LARGE, "expires_s": 1, **fields}
+    body = {"name": "map", "payload": LARGE, "expires_s": 600, **fields}
     return broker.api("POST", f"/v1/devices/{device}/commands", body)
 
 
@@ -25,9 +24,7 @@ def test_one_device_gets_its_share_also_after_a_restart(start_broker):
     assert post(broker, "van", id="c0")[0] == 200
     send_command(broker, "van", "small")
     assert post(broker, "car")[0] == 201
-    broker.settings += "command_retention 1s\n"
-    broker.restart()
-    wait_until(lambda: broker.api("GET", "/v1/devices/van/commands/c0")[0] == 404, 30)
+    assert broker.api("DELETE", "/v1/devices/van/commands/c0")[0] == 200
     assert post(broker, "van")[0] == 201
 
 
@@ -43,12 +40,12 @@ def test_a_result_without_room_is_not_acknowledged(start_broker, join):
     broker = start_broker(SETTINGS)
     van = join(broker, V5, "van")
 
-    def answer(number, result):
-        body = json.dumps({"state": "succeeded", "result": result})
+    def answer(number, result, state="running"):
+        body = json.dumps({"state": state, "result": result})
         return van.publish(f"vehicles/van/commands/c{number}/reply", body, 1).code
     for number in range(9):
         send_command(broker, "van", f"c{number}")
     assert [answer(number, LARGE) for number in range(9)] == [0] * 8 + [0x97]
     assert broker.counter("refused_results") == 1
-    assert answer(8, "done") == 0
+    assert answer(8, "done", "succeeded") == 0
     assert await_command(broker, "van", "c8", "succeeded")["result"] == "done"

@@ -160,8 +160,21 @@ def test_a_fleet_is_imported_and_searched(start_broker):
 def test_a_page_tests_a_bounded_number_of_devices(start_broker):
     broker = start_broker(BROKER_SETTINGS)
     import_fleet(broker, 40_000)
-    first, [last] = pages_of(broker, tag="vin=WVWZZZ1KZAW039999")
+    first, [last] = pages_of(broker, find="WVWZZZ1KZAW039999")
     assert (first, last["id"]) == ([], "fleet39999")
+    [[only]] = pages_of(broker, tag="vin=WVWZZZ1KZAW039999")
+    assert only["id"] == "fleet39999"
+
+
+def test_a_search_by_tag_follows_each_change(own_broker):
+    for device in "a", "b":
+        set_tags(own_broker, device, depot="north")
+    assert ids_of(own_broker, tag="depot=north", limit=1) == ["a", "b"]
+    set_tags(own_broker, "a", depot="south")
+    set_tags(own_broker, "c", depot="north")
+    assert own_broker.api("DELETE", "/v1/devices/b?all=true")[0] == 200
+    assert ids_of(own_broker, tag="depot=north") == ["c"]
+    assert ids_of(own_broker, tag="depot=south") == ["a"]
 
 
 def test_tags_and_command_limits_hold_on_each_node_and_after_a_failover():

@@ -63,6 +63,17 @@ def test_readers_see_each_report_before_it_is_synced(start_pi, join):
     assert retained_speed(broker, join) == REPORTS - 1
 
 
+def test_reports_through_a_hub_are_deferred_too(start_pi, join):
+    broker = start_pi()
+    hub = join(broker, V5, "hub")
+    before = commits(broker)
+    for speed in range(REPORTS):
+        hub.publish(f"vehicles/sensor{speed}/telemetry", json.dumps({"speed": speed}))
+        wait_until(lambda n=speed: n in speeds(broker), 20, "the record")
+        wait_until(lambda n=speed: broker.get(f"/v1/devices/sensor{n}")["last_seen"], 20)
+    assert commits(broker) - before < REPORTS / 2
+
+
 @pytest.mark.parametrize("end", ["stop", "backup", "puback"])
 def test_deferred_reports_are_stored_by_the_next_sync(start_pi, join, tmp_path, end):
     broker = start_pi()
