@@ -295,12 +295,11 @@ ClientFacts facts_of_guest(const ShardCore& core, const Connection& connection) 
 }
 
 std::optional<ClientFacts> find_guest(ShardCore& core, BytesView client_id) {
-  const auto& connections = core.front().connections();
-  const auto found = std::find_if(connections.begin(), connections.end(), [&](const auto& each) {
-    return each->client_id == client_id && is_guest(core, *each);
-  });
-  if (found == connections.end()) return std::nullopt;
-  return facts_of_guest(core, **found);
+  for (const Connection* connection : core.front().connections().clean_from(client_id)) {
+    if (connection->client_id != client_id) break;
+    if (is_guest(core, *connection)) return facts_of_guest(core, *connection);
+  }
+  return std::nullopt;
 }
 
 }  // namespace naru::broker

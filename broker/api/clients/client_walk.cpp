@@ -2,7 +2,6 @@
 #include "broker/api/call/page_budget.hpp"
 
 #include <algorithm>
-#include <map>
 #include <optional>
 #include <set>
 
@@ -16,18 +15,13 @@ namespace naru::broker {
 
 namespace {
 
-constexpr int restarts_max = 3;
-
 // One look at some clients of a shard, and where the next one begins.
 struct Look {
   Bytes below;  // Ids from here on are of no use any more; empty: all are.
   std::size_t lane = 0;
   std::size_t present_lane = 0;
-  std::optional<ConnectionId> guest;  // The connection to begin at.
-  std::size_t buckets = 0;            // That set's, when the entry was noted.
-  bool whole = false;                 // It changes too fast to be walked in steps.
+  Bytes last_guest;  // The last client id that look_at_guests() has checked.
   bool knows_present = false, done = false;
-  bool restarted = false;
   std::set<Bytes> ids;
 
   bool is_beyond(BytesView id) const { return !below.empty() && id >= below; }
@@ -86,30 +80,22 @@ void look_at_present(ShardCore& core, const ClientSearch& query, Look& look) {
 
 // What guests want the home of their lane does not know.
 void look_at_guests(ShardCore& core, const ClientSearch& query, Look& look) {
-  const auto& all = core.front().connections().by_id();
-  auto at = look.guest ? all.find(*look.guest) : all.begin();
-  // An entry keeps its place only until the set grows.
-  if (look.guest && (at == all.end() || look.buckets != all.bucket_count())) {
-    look.restarted = true;
-    at = all.begin();
-  }
-  for (std::size_t entries = 0; at != all.end(); ++at, ++entries) {
-    const Connection& connection = **at;
-    if (entries >= entries_a_step && !look.whole) {
-      look.guest = connection.id;
-      look.buckets = all.bucket_count();
-      return;
-    }
-    const bool is_wanted =
-        is_guest(core, connection) && fits(query, connection.subscriptions.filters);
-    if (is_wanted && connection.client_id > query.after && !look.is_beyond(connection.client_id))
-      look.add(connection.client_id, query.limit);
+  const Bytes after = std::max(query.after, look.last_guest);
+  std::size_t entries = 0;
+  for (const Connection* connection : core.front().connections().clean_from(after)) {
+    const Bytes& id = connection->client_id;
+    if (id == after) continue;
+    if (look.is_beyond(id)) break;
+    // The next step begins after `last_guest`, so this step checks all connections of that id.
+    if (++entries > entries_a_step && id != look.last_guest) return;
+    look.last_guest = id;
+    if (is_guest(core, *connection) && fits(query, connection->subscriptions.filters))
+      look.add(id, query.limit);
   }
   look.done = true;
 }
 
 Look look_once(ShardCore& core, const ClientSearch& query, Look look) {
-  look.restarted = false;
   if (look.lane < cluster::lane_count) {
     look_at_lanes(core, query, look);
   } else if (query.connected == false) {
@@ -128,14 +114,12 @@ awaitable<void> gather(Control* control, std::uint16_t shard,
                        std::shared_ptr<std::set<Bytes>> ids) {
   Look look;
   for (const Bytes& id : *ids) look.add(id, query->limit);
-  int restarts = 0;
   while (!look.done) {
     Question<Look> question = [query, look](ShardCore& core) {
       return look_once(core, *query, look);
     };
     auto asking = ask<Look>(control, shard, std::move(question));
     look = co_await std::move(asking);
-    if (look.restarted) look.whole = ++restarts >= restarts_max;
   }
   *ids = std::move(look.ids);
 }
@@ -152,22 +136,11 @@ void count_client(PageBudget& budget, const ClientFacts& client) {
 // Returns this shard's clients among the ids, in order, until they fill a page by themselves.
 std::vector<ClientFacts> describe_clients(ShardCore& core, const std::set<Bytes>& ids,
                                           bool has_guests) {
-  std::map<BytesView, const Connection*> guests;
-  if (has_guests) {
-    for (const auto& each : core.front().connections()) {
-      if (is_guest(core, *each) && ids.contains(each->client_id))
-        guests.emplace(each->client_id, &*each);
-    }
-  }
   std::vector<ClientFacts> clients;
   PageBudget budget;
   for (auto id = ids.begin(); id != ids.end() && !budget.is_spent(); ++id) {
-    std::optional<ClientFacts> client;
-    if (const auto guest = guests.find(*id); guest != guests.end()) {
-      client = facts_of_guest(core, *guest->second);
-    } else if (core.lanes().leads(cluster::lane_of(*id))) {
-      client = find_client(core, *id);
-    }
+    std::optional<ClientFacts> client = has_guests ? find_guest(core, *id) : std::nullopt;
+    if (!client && core.lanes().leads(cluster::lane_of(*id))) client = find_client(core, *id);
     if (!client) continue;
     count_client(budget, *client);
     clients.push_back(std::move(*client));

@@ -1,8 +1,9 @@
 // broker/api/clients/client_walk.hpp
 //
-// Finds clients by what they are or want, in the order of client ids. Nobody keeps them in that
-// order, so all are looked at: some thousands in one turn of their shard, of which only the ids
-// that may still be among the first come back.
+// Finds clients by their state or subscriptions, in the order of client ids. Lanes and fronts keep
+// their clients in that order, so a search seeks to its cursor in each and stops beyond its page.
+// One event loop iteration checks some thousands of clients, and returns only the ids that may
+// still be among the first.
 //
 // Edge: a coroutine on shard 0; each look runs on the shard it looks at.
 // Lives on: shard 0. Owned by the asking coroutine.

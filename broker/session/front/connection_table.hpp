@@ -3,12 +3,16 @@
 // ConnectionTable owns the connections of a front and finds them by id. A packet asks for its
 // connection several times in a row, so the one found last is remembered. It also knows, by client
 // id, who is here without a leader: nobody else says that a client id is connected twice.
+// On a cluster member, it also sorts the connections with a clean session by client id, for lists.
 //
 // Sans-IO. Lives on one shard; not thread-safe. Owned by FrontContext, by value.
 // Bounded by: max_connections.
 #pragma once
 
 #include <memory>
+#include <ranges>
+#include <set>
+#include <tuple>
 #include <utility>
 
 #include "broker/session/front/connection.hpp"
@@ -31,6 +35,7 @@ class ConnectionTable {
     const auto found = by_id_.find(id);
     if (found == by_id_.end()) return;
     if (find_unled((*found)->client_id) == found->get()) unled_.erase(found->get());
+    clean_.erase(found->get());
     by_id_.erase(found);
   }
   std::size_t size() const { return by_id_.size(); }
@@ -46,13 +51,29 @@ class ConnectionTable {
   }
   void clear_unled() { unled_.clear(); }
 
+  // Adds a connection with a clean session to the sorted index, until erase().
+  // REQUIRES: its client id does not change afterwards.
+  void add_clean(Connection& c) { clean_.insert(&c); }
+  // Returns the connections of add_clean() in the order of client ids, from `first` on. Closing
+  // connections are among them, so a client id can repeat. Valid until the table changes.
+  auto clean_from(BytesView first) const {
+    return std::ranges::subrange{clean_.lower_bound(first), clean_.end()};
+  }
+
   auto begin() const { return by_id_.begin(); }
   auto end() const { return by_id_.end(); }
-  using ById = KeyedSet<std::unique_ptr<Connection>, &Connection::id>;
-  const ById& by_id() const { return by_id_; }
 
  private:
-  ById by_id_;
+  struct ByClientId {
+    using is_transparent = void;
+    bool operator()(const Connection* a, const Connection* b) const {
+      return std::tie(a->client_id, a->id) < std::tie(b->client_id, b->id);
+    }
+    bool operator()(const Connection* a, BytesView b) const { return a->client_id < b; }
+  };
+
+  KeyedSet<std::unique_ptr<Connection>, &Connection::id> by_id_;
+  std::set<Connection*, ByClientId> clean_;
   KeyedSet<Connection*, &Connection::client_id> unled_;
   mutable Connection* last_ = nullptr;
 };

@@ -128,6 +128,12 @@ def test_what_clean_clients_want_is_told_by_every_node(cluster, asked, join, uni
         assert (only["client_id"], only["filter"]) == (name, topic)
     listed = asked.get(f"/v1/subscriptions?topic={topic}")["subscriptions"]
     assert [each["client_id"] for each in listed] == sorted(each.client_id for each in clients)
+    paged, after = [], ""
+    while after is not None:
+        answer = asked.get(f"/v1/subscriptions?topic={topic}&limit=2&after={after}")
+        paged += answer["subscriptions"]
+        after = answer["next"]
+    assert paged == listed
 
 
 @pytest.mark.parametrize("page", [3, 1000])
