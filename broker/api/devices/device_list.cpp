@@ -132,7 +132,8 @@ class PageCollector {
       offer_group(lane, Group::connected);
       offer_group(lane, Group::offline);
     } else if (query_.order == DeviceOrder::queued) {
-      offer_queues(lane);
+      if (query_.after.empty() && wants_connected(true)) note_connected_queues(lane);
+      offer_group(lane, Group::queued);
     }
   }
 
@@ -200,14 +201,15 @@ class PageCollector {
 
   void offer_group(LaneState& lane, Group group) {
     const bool is_connected = group == Group::connected;
-    if (!wants_connected(is_connected)) return;
+    if (group != Group::queued && !wants_connected(is_connected)) return;
+    const auto depth_of = [&](BytesView id) { return queue_depth(core_, lane, id); };
     const auto position = [&](Key key) {
-      return position_of(query_.order, key.id, is_connected, key.last_seen, 0);
+      return position_of(query_.order, key.id, is_connected, key.rank, key.rank);
     };
     const auto is_before = [&](Key key) {
       return !query_.after.empty() && position(key) <= query_.after;
     };
-    core_.fleet().index().scan(lane, group, is_before, [&](Key key) {
+    core_.fleet().index().scan(lane, group, depth_of, is_before, [&](Key key) {
       if (is_full() && is_beyond_page(position(key))) return Step::stop;
       if (!matches(key.id)) return Step::skipped;
       offer(lane, key.id);
@@ -215,21 +217,12 @@ class PageCollector {
     });
   }
 
-  // Depths change with each message, so no index sorts by them.
-  void offer_queues(LaneState& lane) {
-    const auto visit = [&](Key key) {
-      if (!matches(key.id)) return Step::skipped;
-      const std::uint64_t queued = queue_depth(core_, lane, key.id);
-      if (queued == 0) return Step::used;  // The index erases it.
-      if (!can_enter(position_of(query_.order, key.id, false, 0, queued))) return Step::skipped;
-      offer(lane, key.id);
-      return Step::used;
-    };
-    if (wants_connected(false)) {
-      core_.fleet().index().scan(lane, Group::queued, [](Key /*key*/) { return false; }, visit);
+  // A connected device's depth changes with each message, so only a first page updates the index.
+  void note_connected_queues(LaneState& lane) {
+    for (const auto& client : core_.lanes().present_in(lane.lane())) {
+      if (queue_depth(core_, lane, client->client_id) != 0)
+        core_.fleet().index().note_change(lane.lane(), client->client_id, Group::queued);
     }
-    if (!wants_connected(true)) return;
-    for (const auto& client : core_.lanes().present_in(lane.lane())) visit({0, client->client_id});
   }
 
   bool wants_connected(bool is_connected) const {

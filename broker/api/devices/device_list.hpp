@@ -5,9 +5,9 @@
 // A page is sorted by each device's position: its id, preceded by its rank in other orders. `next`
 // is the last position, so a page needs no state on the server.
 //
-// A shard seeks in each lane's table and DeviceIndex. The order by queue depth also checks each
-// device that is connected or has a queue. A filter has no index, so a page tests a bounded number
-// of devices, and can be short or empty although it has a `next`.
+// A shard seeks in each lane's table and DeviceIndex. In the order by queue depth, the first page
+// also checks each connected device. A filter has no index, so a page tests a bounded number of
+// devices, and can be short or empty although it has a `next`.
 #pragma once
 
 #include "broker/api/call/call.hpp"

@@ -15,7 +15,7 @@ namespace {
 constexpr std::size_t index_changes_min = 64;  // An index of any size outlasts this many changes.
 
 bool is_listed_before(DeviceIndex::Key a, DeviceIndex::Key b) {
-  return a.last_seen != b.last_seen ? a.last_seen > b.last_seen : a.id < b.id;
+  return a.rank != b.rank ? a.rank > b.rank : a.id < b.id;
 }
 
 std::size_t hash_of_tag(const DeviceTag& tag) {
@@ -27,35 +27,36 @@ std::size_t hash_of_tag(const DeviceTag& tag) {
 DeviceIndex::Entry DeviceIndex::Sorted::store(Key key) {
   const auto offset = static_cast<std::uint32_t>(ids.size());
   ids.append(key.id);
-  return {key.last_seen, offset, static_cast<std::uint32_t>(key.id.size())};
+  return {key.rank, offset, static_cast<std::uint32_t>(key.id.size())};
 }
 
 std::optional<DeviceIndex::Key> DeviceIndex::find_key(LaneState& lane, Group group,
+                                                      const DepthOf& depth_of,
                                                       BytesView device) const {
+  if (group == Group::queued) {
+    const std::uint64_t depth = depth_of(device);
+    if (depth == 0) return std::nullopt;
+    return Key{depth, device};
+  }
   if ((clients_.find_device(device) != nullptr) != (group == Group::connected)) return std::nullopt;
   if (group == Group::offline) {
     const std::optional<PresenceRow> row = presence_.describe(lane, device);
     if (!row || row->last_seen == 0) return std::nullopt;
     return Key{row->last_seen, device};
   }
-  if (group == Group::queued) {
-    const Client* const client = lane.find_client(device);
-    if (client == nullptr || !client->session || client->session->queue.waiting() == 0) {
-      return std::nullopt;
-    }
-  }
   return Key{0, device};
 }
 
 // A device whose disconnect could not be stored counts as seen just now, whenever it is listed.
 void DeviceIndex::note_if_moving(Key key, Sorted& sorted) const {
-  if (key.last_seen >= context_.wall) sorted.changed.emplace(key.id);
+  if (key.rank >= context_.wall) sorted.changed.emplace(key.id);
 }
 
-std::unique_ptr<DeviceIndex::Sorted> DeviceIndex::build(LaneState& lane, Group group) const {
+std::unique_ptr<DeviceIndex::Sorted> DeviceIndex::build(LaneState& lane, Group group,
+                                                        const DepthOf& depth_of) const {
   auto sorted = std::make_unique<Sorted>();
   const auto add = [&](BytesView device) {
-    const std::optional<Key> key = find_key(lane, group, device);
+    const std::optional<Key> key = find_key(lane, group, depth_of, device);
     if (!key) return;
     sorted->entries.push_back(sorted->store(*key));
     note_if_moving(*key, *sorted);
@@ -68,6 +69,12 @@ std::unique_ptr<DeviceIndex::Sorted> DeviceIndex::build(LaneState& lane, Group g
   } else {
     for (const auto& [id, rows] : lane.devices().devices()) add(id);
   }
+  if (group == Group::queued) {
+    // A connected device with a clean session can lack a row.
+    for (const auto& client : clients_.present_in(lane.lane())) {
+      if (!lane.devices().devices().contains(client->client_id)) add(client->client_id);
+    }
+  }
   std::ranges::sort(sorted->entries, is_listed_before,
                     [&](const Entry& entry) { return sorted->key_of(entry); });
   const auto id_of = [&](const Entry& entry) { return sorted->key_of(entry).id; };
@@ -78,10 +85,11 @@ std::unique_ptr<DeviceIndex::Sorted> DeviceIndex::build(LaneState& lane, Group g
   return sorted;
 }
 
-void DeviceIndex::insert_changed(LaneState& lane, Group group, Sorted& sorted) const {
+void DeviceIndex::insert_changed(LaneState& lane, Group group, const DepthOf& depth_of,
+                                 Sorted& sorted) const {
   const auto key_of = [&](const Entry& entry) { return sorted.key_of(entry); };
   for (const Bytes& device : std::exchange(sorted.changed, {})) {
-    const std::optional<Key> key = find_key(lane, group, device);
+    const std::optional<Key> key = find_key(lane, group, depth_of, device);
     if (!key) continue;
     note_if_moving(*key, sorted);
     const auto next = std::ranges::lower_bound(sorted.entries, *key, is_listed_before, key_of);
@@ -92,13 +100,14 @@ void DeviceIndex::insert_changed(LaneState& lane, Group group, Sorted& sorted) c
   }
 }
 
-void DeviceIndex::scan(LaneState& lane, Group group, const std::function<bool(Key)>& is_before,
+void DeviceIndex::scan(LaneState& lane, Group group, const DepthOf& depth_of,
+                       const std::function<bool(Key)>& is_before,
                        const std::function<Step(Key)>& visit) {
   std::unique_ptr<Sorted>& sorted = groups_[lane.lane()][static_cast<std::size_t>(group)];
   if (sorted && sorted->changed.size() <= sorted->insertions_left) {
-    insert_changed(lane, group, *sorted);
+    insert_changed(lane, group, depth_of, *sorted);
   } else {
-    sorted = build(lane, group);
+    sorted = build(lane, group, depth_of);
   }
   std::vector<Entry>& entries = sorted->entries;
   auto at = std::ranges::partition_point(
@@ -108,8 +117,9 @@ void DeviceIndex::scan(LaneState& lane, Group group, const std::function<bool(Ke
     const Key key = sorted->key_of(*at);
     const Step step = visit(key);
     if (step == Step::stop) break;
-    const std::optional<Key> current = step == Step::used ? find_key(lane, group, key.id) : key;
-    if (current && current->last_seen == key.last_seen) {
+    const std::optional<Key> current =
+        step == Step::used ? find_key(lane, group, depth_of, key.id) : key;
+    if (current && current->rank == key.rank) {
       *kept++ = *at;
     } else if (current) {
       sorted->changed.emplace(key.id);  // Its new row may not be committed yet.

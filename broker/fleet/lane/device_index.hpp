@@ -25,13 +25,15 @@ class DeviceIndex {
   enum class Group : std::uint8_t {
     connected,  // By id.
     offline,    // Last seen first, then by id. Lacks the devices that were never seen.
-    queued,     // Offline with queued messages, by id.
+    queued,     // Longest queue first, then by id. Lacks the devices with an empty queue.
   };
   struct Key {
-    WallMillis last_seen = 0;  // 0 unless the group is `offline`.
+    std::uint64_t rank = 0;  // `offline`: the time last seen; `queued`: the depth; otherwise 0.
     BytesView id;
   };
   enum class Step : std::uint8_t { used, skipped, stop };
+  // Returns the depth of a device's queue. The index cannot: a clean session's is in the front.
+  using DepthOf = std::function<std::uint64_t(BytesView device)>;
   struct Tagged {
     auto operator<=>(const Tagged&) const = default;
 
@@ -52,8 +54,9 @@ class DeviceIndex {
 
   // Visits the group in order, from the first key for which `is_before` is false. It can also visit
   // outdated keys, and erases those that the visitor has used. A key is valid during its visit.
-  void scan(LaneState& lane, Group group, const std::function<bool(Key)>& is_before,
-            const std::function<Step(Key)>& visit);
+  // Nothing notes the growth of a connected device's queue: the caller must, with note_change().
+  void scan(LaneState& lane, Group group, const DepthOf& depth_of,
+            const std::function<bool(Key)>& is_before, const std::function<Step(Key)>& visit);
 
   // Returns the devices that have the tag, by id, from `first` on. A few others can be among them.
   // Both results are valid until a row of the lane changes.
@@ -68,13 +71,13 @@ class DeviceIndex {
 
  private:
   struct Entry {
-    WallMillis last_seen = 0;
+    std::uint64_t rank = 0;
     std::uint32_t id_offset = 0;
     std::uint32_t id_size = 0;
   };
   struct Sorted {
     Key key_of(const Entry& entry) const {
-      return {entry.last_seen, BytesView{ids}.substr(entry.id_offset, entry.id_size)};
+      return {entry.rank, BytesView{ids}.substr(entry.id_offset, entry.id_size)};
     }
     Entry store(Key key);
 
@@ -85,9 +88,10 @@ class DeviceIndex {
   };
 
   // Returns nothing if the device is not in the group.
-  std::optional<Key> find_key(LaneState& lane, Group group, BytesView device) const;
-  std::unique_ptr<Sorted> build(LaneState& lane, Group group) const;
-  void insert_changed(LaneState& lane, Group group, Sorted& sorted) const;
+  std::optional<Key> find_key(LaneState& lane, Group group, const DepthOf& depth_of,
+                              BytesView device) const;
+  std::unique_ptr<Sorted> build(LaneState& lane, Group group, const DepthOf& depth_of) const;
+  void insert_changed(LaneState& lane, Group group, const DepthOf& depth_of, Sorted& sorted) const;
   void note_if_moving(Key key, Sorted& sorted) const;
 
   LaneContext& context_;

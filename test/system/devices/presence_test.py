@@ -91,6 +91,44 @@ def test_each_order_follows_changes_between_pages(start_broker, join, max_device
     wait_until(is_in_order, 20, "the order after a second disconnect")
 
 
+@pytest.mark.parametrize("max_devices", [0, 200_000])
+def test_the_order_by_queue_depth_follows_changes_between_listings(start_broker, join, max_devices):
+    broker = start_broker(with_api(f"max_api_request_rate 0\nmax_devices {max_devices}"))
+    viewer = client_of(broker, "viewer")
+    names = (f"car-{number:05}" for number in itertools.count())
+    ids = list(itertools.islice((name for name in names if lane_of(name) == 7), 6))
+    clean, persistent, offline = ids[0::3], ids[1::3], ids[2::3]
+    cars = {device: join(broker, V5, device, **({} if device in clean else keep(V5)))
+            for device in ids}
+    for device, car in cars.items():
+        car.subscribe(f"orders/{device}", 1)
+    for device in offline:
+        cars[device].disconnect()
+        await_offline(broker, device)
+    sender, depths = join(broker), dict.fromkeys(ids, 0)
+
+    def check_order():
+        wait_until(lambda: depths == {each: broker.get(path_of(each))["queued"] for each in ids})
+        expected = sorted(ids, key=lambda device: -depths[device])
+        for query, wanted in [({}, ids), ({"connected": "true"}, clean + persistent),
+                              ({"connected": "false"}, offline)]:
+            for limit in 1, 2, 4:
+                assert listed(viewer, limit, prefix="car-", sort="queued", **query) == [
+                    device for device in expected if device in wanted], (query, limit)
+
+    # No car acknowledges, so each message stays in its queue.
+    for counts in (1, 2, 3, 0, 2, 0), (4, 0, 0, 6, 2, 1), (0, 6, 0, 0, 0, 8):
+        for device, count in zip(ids, counts):
+            for _ in range(count):
+                sender.publish(f"orders/{device}", b"x", 1)
+            depths[device] += count
+        check_order()
+    for device in clean[1], persistent[0]:  # A new clean session has an empty queue.
+        cars[device] = join(broker, V5, device)
+        depths[device] = 0
+        check_order()
+
+
 def test_the_list_is_filtered_sorted_and_paged(api, broker, join):
     ids = [f"list-{number:02}" for number in range(24)]
     online, offline = ids[::2], ids[1::2]
