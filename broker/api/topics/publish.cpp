@@ -47,11 +47,13 @@ std::optional<HttpResponse> refuse_publish(const PublishRequest& message,
     return refuse(400, "retain_available is false; publish without retain");
   }
   if (settings.max_payload_size != 0 && message.payload.size() > settings.max_payload_size) {
-    return refuse(413, "the payload exceeds message_size_limit");
+    return refuse(
+        413, "the payload exceeds message_size_limit " + std::to_string(settings.max_payload_size));
   }
   if (message.topic.size() + message.properties.size() + message.payload.size() >
       settings.max_packet_size) {
-    return refuse(413, "the message exceeds max_packet_size");
+    return refuse(
+        413, "the message exceeds max_packet_size " + std::to_string(settings.max_packet_size));
   }
   return std::nullopt;
 }

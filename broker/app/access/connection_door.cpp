@@ -20,18 +20,23 @@ void ConnectionDoor::set_limits(const LimitConfig& limits) {
   for (const std::int64_t limit : {limits.max_connections, limits.max_clients}) {
     if (limit > 0 && (connections < 0 || limit < connections)) connections = limit;
   }
-  quota_.set_limits({connections, limits.connections_per_address, limits.connection_rate,
-                     limits.connection_rate_per_address});
+  quota_.set_limits(
+      {connections, limits.connections_per_address, limits.connection_rate,
+       limits.connection_rate_per_address,
+       connections == limits.max_connections ? "global_max_connections" : "global_max_clients"});
 }
 
-void ConnectionDoor::set_full_memory(bool is_full) {
+void ConnectionDoor::set_full_memory(bool is_full, std::uint64_t memory_limit) {
   const std::lock_guard lock{mutex_};
-  quota_.set_full_memory(is_full);
+  quota_.set_full_memory(is_full, memory_limit);
 }
 
 ConnectionQuota::Refusal ConnectionDoor::admit(int fd, Listener& listener, BytesView address,
                                                Instant now) {
-  if (!listener.admit()) return Denial::Kind::full;
+  if (!listener.admit()) {
+    return ExceededLimit{Denial::Kind::full, "max_connections",
+                         static_cast<std::uint64_t>(listener.max_connections)};
+  }
   // A load balancer's own address says nothing.
   const Bytes source = listener.is_proxy(address) ? Bytes{} : source_of(address);
   const std::lock_guard lock{mutex_};

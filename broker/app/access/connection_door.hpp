@@ -23,7 +23,7 @@ class ConnectionDoor {
  public:
   explicit ConnectionDoor(const LimitConfig& limits) { set_limits(limits); }
   void set_limits(const LimitConfig& limits);
-  void set_full_memory(bool is_full);
+  void set_full_memory(bool is_full, std::uint64_t memory_limit);
 
   // What ShardHost promises.
   ConnectionQuota::Refusal admit(int fd, Listener& listener, BytesView address, Instant now);

@@ -141,6 +141,7 @@ ShardSettings Node::settings_of(const Config& config, std::uint16_t shard) const
                     config_.chirpstack,
                     gate_.device_registry(),
                     config_.clientid_suffix};
+  settings.fleet.max_devices = config.max_devices;
   describe_run(store_.node, store_.last_run, settings);
   const std::shared_ptr<const AlertCatalog> catalog = reloader_.alerts();
   settings.fleet.alerts = catalog->alert_set;

@@ -15,7 +15,7 @@ void ResourceWatch::check_disk_for_less() {
 void ResourceWatch::check_memory() {
   const std::lock_guard lock{mutex_};
   const bool has_changed = memory_.look();
-  limiter_.set_full_memory(memory_.is_full());
+  limiter_.set_full_memory(memory_.is_full(), memory_.limit());
   if (has_changed) notify_shards();
 }
 

@@ -72,8 +72,8 @@ StateVerdict LaneDeviceStates::check(const Draft& draft, std::optional<std::uint
   const std::size_t limit = context_.settings.fleet.devices_per_lane;
   if (limit == 0) return {state_is_full, "device state is off; set max_devices above 0"};
   if (stored == 0 && rows_.count(draft.lane, DeviceRowKind::state) >= limit) {
-    return {state_is_full,
-            "max_devices is reached; raise it, or delete the state of other devices"};
+    return {state_is_full, "max_devices " + std::to_string(context_.settings.fleet.max_devices) +
+                               " is reached; raise it, or delete the state of other devices"};
   }
   return {};
 }

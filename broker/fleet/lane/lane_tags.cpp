@@ -27,7 +27,9 @@ TagVerdict decide_tags(LaneShard& lanes, LaneState& lane, const LanePresence& pr
     if (row == nullptr && !after->tags.empty()) {
       ++verdict.added;
       if (used + verdict.added > lanes.context().settings.fleet.devices_per_lane)
-        return {507, "max_devices is reached; raise it, or remove the tags of other devices",
+        return {507,
+                "max_devices " + std::to_string(lanes.context().settings.fleet.max_devices) +
+                    " is reached; raise it, or remove the tags of other devices",
                 place};
     }
     if (*after != before) ++verdict.changed;

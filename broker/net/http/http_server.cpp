@@ -228,7 +228,9 @@ void HttpServer::Acceptor::admit(const Ref& self, HttpChannel::Socket socket) {
   } else if (!DescriptorReserve::of_process().admit(socket.native_handle())) {
     return reject(socket, "the broker is at its limit of open files; try again, or raise it");
   } else if (!make_room()) {
-    return reject(socket, "the API has too many connections; try again, or raise max_connections");
+    return reject(socket, "the API listener's max_connections " +
+                              std::to_string(public_.connections_max) +
+                              " is reached; try again, or raise it");
   }
   boost::system::error_code ignored;  // A Unix socket has no such option.
   socket.set_option(asio::ip::tcp::no_delay{true}, ignored);

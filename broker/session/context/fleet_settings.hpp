@@ -52,6 +52,8 @@ struct FleetSettings {
   // These never change while narud runs. The URL is empty if firmware is not served.
   Bytes firmware_url{};
   bool fills_job_urls = false;
+  std::uint64_t max_devices =
+      0;  // As configured. Refusals report it; devices_per_lane enforces it.
 };
 
 }  // namespace naru::broker

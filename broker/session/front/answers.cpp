@@ -32,30 +32,17 @@ BytesView text_or(BytesView text, ReasonCode reason) {
   return text.empty() ? mqtt::text_of(reason) : text;
 }
 
-BytesView text_of(const AckRing::Entry& ack) {
-  switch (ack.text) {
-    case AckText::of_code: break;
-    case AckText::delayed_topic: return no_delayed_topic;
-    case AckText::reserved_topic: return brokers_own;
-    case AckText::unreleased: return why_of(Denial::Kind::unreleased);
-    case AckText::not_stored: return not_stored;
-    case AckText::too_large: return payload_too_large;
-    case AckText::dropped: return dropped_by_sender;
-  }
-  return mqtt::text_of(ack.reason);
-}
-
 // Of the first that refuses; empty: none does, or nobody wants to hear it.
-BytesView text_of_codes(const Connection& c, BytesView codes) {
+Bytes text_of_codes(const Connection& c, BytesView codes, const ShardSettings& settings) {
   if (!c.handshake.wants_reasons) return {};
   for (const char byte : codes) {
     const auto code = static_cast<ReasonCode>(byte);
     if (!mqtt::is_failure(code)) continue;
     switch (code) {
-      case ReasonCode::topic_filter_invalid: return why_of(Denial::Kind::filter_levels);
-      case ReasonCode::quota_exceeded: return why_of(Denial::Kind::filters_full);
-      case ReasonCode::unspecified_error: return not_stored;
-      default: return mqtt::text_of(code);
+      case ReasonCode::topic_filter_invalid: return why_of(Denial::Kind::filter_levels, settings);
+      case ReasonCode::quota_exceeded: return why_of(Denial::Kind::filters_full, settings);
+      case ReasonCode::unspecified_error: return Bytes{not_stored};
+      default: return Bytes{mqtt::text_of(code)};
     }
   }
   return {};
@@ -77,16 +64,33 @@ void write_disconnect(Connection& c, ReasonCode reason, BytesView text) {
   write_fitting(c, packet);
 }
 
-void write_suback(Connection& c, mqtt::PacketId id, BytesView codes) {
-  write_fitting(c, mqtt::Suback{id, mqtt::ReasonCodes{codes}, text_of_codes(c, codes)});
+void write_suback(Connection& c, mqtt::PacketId id, BytesView codes,
+                  const ShardSettings& settings) {
+  const Bytes text = text_of_codes(c, codes, settings);
+  write_fitting(c, mqtt::Suback{id, mqtt::ReasonCodes{codes}, text});
 }
 
-void write_unsuback(Connection& c, mqtt::PacketId id, BytesView codes) {
-  write_fitting(c, mqtt::Unsuback{id, mqtt::ReasonCodes{codes}, text_of_codes(c, codes)});
+void write_unsuback(Connection& c, mqtt::PacketId id, BytesView codes,
+                    const ShardSettings& settings) {
+  const Bytes text = text_of_codes(c, codes, settings);
+  write_fitting(c, mqtt::Unsuback{id, mqtt::ReasonCodes{codes}, text});
+}
+
+Bytes refusal_text(const AckRing::Entry& ack, const ShardSettings& settings) {
+  switch (ack.text) {
+    case AckText::of_code: break;
+    case AckText::delayed_topic: return Bytes{no_delayed_topic};
+    case AckText::reserved_topic: return Bytes{brokers_own};
+    case AckText::unreleased: return why_of(Denial::Kind::unreleased, settings);
+    case AckText::not_stored: return Bytes{not_stored};
+    case AckText::too_large: return payload_too_large(settings);
+    case AckText::dropped: return Bytes{dropped_by_sender};
+  }
+  return Bytes{mqtt::text_of(ack.reason)};
 }
 
 void write_ack_refusal(Connection& c, const AckRing::Entry& ack, BytesView text) {
-  const mqtt::Ack refusal{ack.packet_id, ack.reason, text.empty() ? text_of(ack) : text};
+  const mqtt::Ack refusal{ack.packet_id, ack.reason, text_or(text, ack.reason)};
   write_fitting(c, refusal,
                 [&](const mqtt::Ack& each) { mqtt::encode(each, ack.type, c.version, c.output); });
 }

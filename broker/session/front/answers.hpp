@@ -9,6 +9,7 @@
 #pragma once
 
 #include "broker/mqtt/encoder.hpp"
+#include "broker/session/context/shard_settings.hpp"
 #include "broker/session/front/connection.hpp"
 
 namespace naru::broker {
@@ -19,13 +20,16 @@ inline constexpr BytesView not_connect = "the first packet has to be CONNECT";
 void write_connack_refusal(Connection& c, mqtt::ReasonCode reason, BytesView text);
 void write_disconnect(Connection& c, mqtt::ReasonCode reason, BytesView text);
 // The text is that of the first code that refuses.
-void write_suback(Connection& c, mqtt::PacketId id, BytesView codes);
-void write_unsuback(Connection& c, mqtt::PacketId id, BytesView codes);
+void write_suback(Connection& c, mqtt::PacketId id, BytesView codes, const ShardSettings& settings);
+void write_unsuback(Connection& c, mqtt::PacketId id, BytesView codes,
+                    const ShardSettings& settings);
 
-// Without `text`, it has the text of the entry.
-void write_ack_refusal(Connection& c, const AckRing::Entry& ack, BytesView text = {});
-inline void write_ack(Connection& c, const AckRing::Entry& ack) {
-  if (mqtt::is_failure(ack.reason) && c.handshake.wants_reasons) return write_ack_refusal(c, ack);
+// Returns the Reason String of an entry that refuses.
+Bytes refusal_text(const AckRing::Entry& ack, const ShardSettings& settings);
+void write_ack_refusal(Connection& c, const AckRing::Entry& ack, BytesView text);
+inline void write_ack(Connection& c, const AckRing::Entry& ack, const ShardSettings& settings) {
+  if (mqtt::is_failure(ack.reason) && c.handshake.wants_reasons)
+    return write_ack_refusal(c, ack, refusal_text(ack, settings));
   mqtt::encode_ack(c.output, c.version, ack.type, ack.packet_id, ack.reason);
 }
 

@@ -139,9 +139,10 @@ std::optional<CommandAnswer> CommandRequests::screen(const Connection& c,
     return refuse(ReasonCode::not_authorized, "the claim acl of the token denies the topic");
   if (publish.retain) return refuse(unfit, "a command cannot be retained");
   if (is_delayed) return refuse(unfit, "a command cannot be delayed");
-  if (publish.payload.size() > published_command_bytes ||
-      is_too_large(context_.settings, publish.payload))
-    return refuse(unfit, "the payload exceeds 1 MiB or message_size_limit");
+  if (is_too_large(context_.settings, publish.payload))
+    return CommandAnswer{unfit, payload_too_large(context_.settings)};
+  if (publish.payload.size() > published_command_bytes)
+    return refuse(unfit, "the payload exceeds 1 MiB");
   if (request.sender.correlation_data.size() > correlation_data_bytes)
     return refuse(unfit, "the Correlation Data exceeds 256 bytes");
   if (mqtt::claims_age(publish.properties) && !mqtt::claimed_age(publish.properties))
@@ -203,7 +204,7 @@ void CommandRequests::acknowledge(Connection& c, const PublishedCommand& request
   if (mqtt::is_failure(reason) && c.handshake.wants_reasons) {
     write_ack_refusal(c, {request.packet_id, type, reason}, answer.text);
   } else {
-    write_ack(c, {request.packet_id, type, reason});
+    write_ack(c, {request.packet_id, type, reason}, context_.settings);
   }
   if (is_qos2 && !mqtt::is_failure(reason)) unreleased_[c.id].insert(request.packet_id);
   context_.send_control_packet(c);
@@ -213,7 +214,7 @@ bool CommandRequests::complete(Connection& c, mqtt::PacketId id) {
   const auto found = unreleased_.find(c.id);
   if (found == unreleased_.end() || found->second.erase(id) == 0) return false;
   if (found->second.empty()) unreleased_.erase(found);
-  write_ack(c, {id, mqtt::PacketType::pubcomp, ReasonCode::success});
+  write_ack(c, {id, mqtt::PacketType::pubcomp, ReasonCode::success}, context_.settings);
   context_.send_control_packet(c);
   return true;
 }

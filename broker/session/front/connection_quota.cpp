@@ -15,9 +15,13 @@ ConnectionQuota::Refusal ConnectionQuota::admit(Key key, BytesView address, Inst
   if (full_memory_) {
     if (!rescued_) rescued_.emplace(rescued_rate, now);
     rescued_->refill(rescued_rate, now);
-    if (!rescued_->try_take()) return Denial::Kind::memory;
+    if (!rescued_->try_take())
+      return ExceededLimit{Denial::Kind::memory, "memory_limit", memory_limit_};
   }
-  if (limits_.connections >= 0 && open_ >= limits_.connections) return Denial::Kind::full;
+  if (limits_.connections >= 0 && open_ >= limits_.connections) {
+    return ExceededLimit{Denial::Kind::full, limits_.connections_option,
+                         static_cast<std::uint64_t>(limits_.connections)};
+  }
   const Refusal refusal = take_place(key, address, now);
   if (refusal) return refusal;
   if (limits_.rate != 0) {
@@ -26,7 +30,7 @@ ConnectionQuota::Refusal ConnectionQuota::admit(Key key, BytesView address, Inst
     if (!bucket_->try_take()) {
       ++open_;
       gone(key);
-      return Denial::Kind::connection_rate;
+      return ExceededLimit{Denial::Kind::connection_rate, "max_connection_rate", limits_.rate};
     }
   }
   ++open_;
@@ -43,10 +47,12 @@ ConnectionQuota::Refusal ConnectionQuota::take_place(Key key, BytesView address,
   const std::uint32_t rate = std::max(1u, limits_.rate_of_address);
   Place& place = places_.try_emplace(Bytes{address}, Place{0, {rate, now}}).first->second;
   const std::uint32_t most = limits_.connections_of_address;
-  if (most != 0 && place.open >= most) return Denial::Kind::address_full;
+  if (most != 0 && place.open >= most)
+    return ExceededLimit{Denial::Kind::address_full, "max_connections_per_address", most};
   if (limits_.rate_of_address != 0) {
     place.bucket.refill(rate, now);
-    if (!place.bucket.try_take()) return Denial::Kind::address_rate;
+    if (!place.bucket.try_take())
+      return ExceededLimit{Denial::Kind::address_rate, "max_connection_rate_per_address", rate};
   }
   ++place.open;
   addresses_[key] = Bytes{address};

@@ -13,7 +13,7 @@
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
-#include "broker/session/context/shard_output.hpp"
+#include "broker/session/front/exceeded_limit.hpp"
 #include "storage/base/token_bucket.hpp"
 
 namespace naru::broker {
@@ -23,16 +23,20 @@ struct ConnectionLimits {
   std::uint32_t connections_of_address = 0;  // 0: no limit, as with the next two.
   std::uint32_t rate = 0;                    // New ones a second.
   std::uint32_t rate_of_address = 0;
+  BytesView connections_option = "global_max_connections";  // The option that set `connections`.
 };
 
 class ConnectionQuota {
  public:
-  using Key = std::int64_t;                     // Of an open connection.
-  using Refusal = std::optional<Denial::Kind>;  // Nothing: it comes in.
+  using Key = std::int64_t;                      // Of an open connection.
+  using Refusal = std::optional<ExceededLimit>;  // Nothing: it comes in.
 
   void set_limits(const ConnectionLimits& limits) { limits_ = limits; }
   // Then few come in: somebody has to, or what waits for it keeps the memory.
-  void set_full_memory(bool is_full) { full_memory_ = is_full; }
+  void set_full_memory(bool is_full, std::uint64_t memory_limit) {
+    full_memory_ = is_full;
+    memory_limit_ = memory_limit;
+  }
 
   // address: where it comes from; empty: not known yet, or of no meaning.
   Refusal admit(Key key, BytesView address, Instant now);
@@ -54,6 +58,7 @@ class ConnectionQuota {
   ConnectionLimits limits_;
   std::int64_t open_ = 0;
   bool full_memory_ = false;
+  std::uint64_t memory_limit_ = 0;               // In bytes. Only a refusal reports it.
   std::optional<TokenBucket> bucket_, rescued_;  // The latter: while the memory is full.
   boost::unordered_flat_map<Bytes, Place> places_;
   boost::unordered_flat_map<Key, Bytes> addresses_;

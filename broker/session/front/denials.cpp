@@ -16,7 +16,7 @@ struct KindRow {
   const char* name;
   std::uint64_t ShardCounters::* counter;  // None: it is counted where it is found.
   ReasonCode reason = ReasonCode::not_authorized;
-  const char* why = "";
+  const char* why = "";  // "{}" stands for the option and its value.
 };
 // In the order of Denial::Kind.
 // clang-format off
@@ -25,15 +25,15 @@ constexpr auto kinds = std::to_array<KindRow>({
   {"publish",    &C::denied_publishes},
   {"subscribe",  &C::denied_subscribes},
   {"deliver",    &C::denied_deliveries},
-  {"connection", &C::turned_away_full,         ReasonCode::quota_exceeded,           "max_connections or global_max_connections is reached"},
-  {"connection", &C::turned_away_address_full, ReasonCode::quota_exceeded,           "max_connections_per_address is reached"},
-  {"connection", &C::turned_away_rate,         ReasonCode::connection_rate_exceeded, "max_connection_rate is exceeded"},
-  {"connection", &C::turned_away_address_rate, ReasonCode::connection_rate_exceeded, "max_connection_rate_per_address is exceeded"},
-  {"connection", &C::turned_away_memory,       ReasonCode::server_busy,              "memory_limit is reached"},
-  {"connection", &C::turned_away_late,         ReasonCode::unspecified_error,        "the client did not connect within connect_timeout"},
-  {"subscribe",  &C::beyond_filter_levels,     ReasonCode::topic_filter_invalid,     "the filter has more levels than max_filter_levels allows, or more than 4096 bytes"},
-  {"subscribe",  &C::beyond_subscriptions,     ReasonCode::quota_exceeded,           "max_client_subscriptions is reached, or the disk is full"},
-  {"rate",       &C::beyond_rate,              ReasonCode::message_rate_too_high,    "max_client_publish_rate or max_client_byte_rate is exceeded"},
+  {"connection", &C::turned_away_full,         ReasonCode::quota_exceeded,           "{} is reached"},
+  {"connection", &C::turned_away_address_full, ReasonCode::quota_exceeded,           "{} is reached"},
+  {"connection", &C::turned_away_rate,         ReasonCode::connection_rate_exceeded, "{} is exceeded"},
+  {"connection", &C::turned_away_address_rate, ReasonCode::connection_rate_exceeded, "{} is exceeded"},
+  {"connection", &C::turned_away_memory,       ReasonCode::server_busy,              "{} is reached"},
+  {"connection", &C::turned_away_late,         ReasonCode::unspecified_error,        "the client did not connect within {}"},
+  {"subscribe",  &C::beyond_filter_levels,     ReasonCode::topic_filter_invalid,     "the filter has more levels than {} allows, or more than 4096 bytes"},
+  {"subscribe",  &C::beyond_subscriptions,     ReasonCode::quota_exceeded,           "{} is reached, or the disk is full"},
+  {"rate",       &C::beyond_rate,              ReasonCode::message_rate_too_high,    "{} is exceeded"},
   {"publish",    &C::beyond_unreleased,        ReasonCode::quota_exceeded,           "16 MB of QoS 2 messages are awaiting PUBREL"},
   {"protocol",   nullptr,                      ReasonCode::protocol_error},
   {"keep_alive", nullptr,                      ReasonCode::keep_alive_timeout,       "no packet received for 1.5 times the keep alive"},
@@ -63,10 +63,18 @@ bool is_stranger(BytesView key) { return !key.empty() && key.back() != '\0'; }
 
 }  // namespace
 
+Bytes payload_too_large(const ShardSettings& settings) {
+  return "the payload is larger than message_size_limit " +
+         std::to_string(settings.max_payload_size);
+}
+
 std::optional<NotOffered> find_not_offered(const ShardSettings& settings, const Peer& peer,
                                            mqtt::Qos qos, bool retain) {
   if (qos > peer.max_qos) {
-    return NotOffered{ReasonCode::qos_not_supported, "the QoS is above the listener's max_qos"};
+    return NotOffered{ReasonCode::qos_not_supported,
+                      peer.max_qos == mqtt::Qos::at_most_once
+                          ? "the QoS is above the listener's max_qos 0"
+                          : "the QoS is above the listener's max_qos 1"};
   }
   if (retain && !settings.retain_available) {
     return NotOffered{ReasonCode::retain_not_supported, "retain_available is false"};
@@ -76,7 +84,30 @@ std::optional<NotOffered> find_not_offered(const ShardSettings& settings, const 
 
 const char* name_of(Denial::Kind kind) { return row_of(kind).name; }
 mqtt::ReasonCode reason_of(Denial::Kind kind) { return row_of(kind).reason; }
-const char* why_of(Denial::Kind kind) { return row_of(kind).why; }
+
+ExceededLimit limit_of(Denial::Kind kind, const ShardSettings& settings) {
+  const ClientLimits& configured = settings.limits;
+  switch (kind) {
+    case Denial::Kind::memory: return {kind, "memory_limit", configured.node_memory};
+    case Denial::Kind::filter_levels: return {kind, "max_filter_levels", configured.filter_levels};
+    case Denial::Kind::filters_full:
+      return {kind, "max_client_subscriptions", configured.subscriptions};
+    case Denial::Kind::late: {
+      const auto ms = static_cast<std::uint64_t>(configured.connect_timeout / Millis{1});
+      if (ms % 1000 == 0) return {kind, "connect_timeout", ms / 1000, "s"};
+      return {kind, "connect_timeout", ms, "ms"};
+    }
+    default: return {kind};
+  }
+}
+
+Bytes why_of(const ExceededLimit& limit) {
+  Bytes text = row_of(limit.kind).why;
+  if (const std::size_t at = text.find("{}"); at != Bytes::npos) {
+    text.replace(at, 2, Bytes{limit.option} + ' ' + std::to_string(limit.value).append(limit.unit));
+  }
+  return text;
+}
 
 void Denials::count(Denial::Kind kind) {
   if (const auto counter = row_of(kind).counter) ++(counters_.*counter);
@@ -122,9 +153,9 @@ void Denials::insist(Denial denial) {
   output_.denials.push_back(std::move(denial));
 }
 
-void Denials::turn_away(Denial::Kind kind, BytesView address, Instant now) {
-  if (!take(kind, {{}, {}, host_of(address)}, now)) return;
-  tell({kind, {}, {}, Bytes{address}, {}, why_of(kind), 0});
+void Denials::turn_away(const ExceededLimit& limit, BytesView address, Instant now) {
+  if (!take(limit.kind, {{}, {}, host_of(address)}, now)) return;
+  tell({limit.kind, {}, {}, Bytes{address}, {}, why_of(limit), 0});
 }
 
 void Denials::on_time(Instant now) {

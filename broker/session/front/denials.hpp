@@ -18,16 +18,18 @@
 
 #include "broker/session/context/shard_output.hpp"
 #include "broker/session/context/shard_settings.hpp"
+#include "broker/session/front/exceeded_limit.hpp"
 
 namespace naru::broker {
 
-inline constexpr BytesView payload_too_large = "the payload is larger than message_size_limit";
 inline constexpr BytesView dropped_by_sender =
     "the client has dropped a message of this topic (naru-dropped)";
 
 inline bool is_too_large(const ShardSettings& settings, BytesView payload) {
   return settings.max_payload_size != 0 && payload.size() > settings.max_payload_size;
 }
+
+Bytes payload_too_large(const ShardSettings& settings);
 
 // Where the broker does not offer what a publish or will asks for: the answer, and for the log why.
 struct NotOffered {
@@ -62,7 +64,7 @@ class Denials {
   // Counts it and tells of it, whatever was told before.
   void insist(Denial denial);
   // take() and tell(), for a connection that a limit keeps out.
-  void turn_away(Denial::Kind kind, BytesView address, Instant now);
+  void turn_away(const ExceededLimit& limit, BytesView address, Instant now);
 
   void on_time(Instant now);  // Tells of what was held back until now.
   Instant next() const { return ends_.empty() ? Instant::never() : ends_.front().at; }
@@ -88,6 +90,13 @@ class Denials {
 // connect, publish, subscribe, deliver, connection, rate, protocol, keep_alive or reply.
 const char* name_of(Denial::Kind kind);
 mqtt::ReasonCode reason_of(Denial::Kind kind);  // What the client is told, where there is a word.
-const char* why_of(Denial::Kind kind);          // For log and client; empty: it depends.
+// Returns the limit behind a denial of this kind. Its option is empty unless the settings hold it.
+ExceededLimit limit_of(Denial::Kind kind, const ShardSettings& settings);
+// Returns the text for the log and the client, such as "max_connections 100 is reached". It is
+// empty for a kind that has several causes.
+Bytes why_of(const ExceededLimit& limit);
+inline Bytes why_of(Denial::Kind kind, const ShardSettings& settings) {
+  return why_of(limit_of(kind, settings));
+}
 
 }  // namespace naru::broker

@@ -5,6 +5,7 @@
 #include "broker/mqtt/varint.hpp"
 #include "broker/session/front/answers.hpp"
 #include "broker/session/front/connection_events.hpp"
+#include "storage/base/limits.hpp"
 
 namespace naru::broker {
 
@@ -17,8 +18,14 @@ constexpr Seconds hold_time{60};
 constexpr Seconds hold_jitter{15};    // Clients that were held together must not return together.
 constexpr Seconds release_jitter{2};  // Once the disk has space.
 
-constexpr BytesView connect_too_large = "CONNECT exceeds max_packet_size or 256 KB";
 constexpr BytesView answer_too_large = "a response exceeds the client's Maximum Packet Size";
+
+// Names the size limit that applies to the connection's next packet.
+Bytes name_size_limit(const Connection& c, const ShardSettings& settings) {
+  static_assert(limits::connect_packet_bytes == 256 * 1024);
+  if (!c.is_live() && settings.max_packet_size > limits::connect_packet_bytes) return "256 KB";
+  return "max_packet_size " + std::to_string(settings.max_packet_size);
+}
 
 Duration random_up_to(Duration limit, Rng& rng) {
   return Duration{static_cast<std::int64_t>(rng.below(static_cast<std::uint64_t>(limit.count())))};
@@ -109,7 +116,8 @@ void Disconnector::on_bad_frame(Connection& c, mqtt::Framing framing, mqtt::Fram
     return on_protocol_error(c, ReasonCode::malformed_packet, type,
                              "invalid packet type or length");
   }
-  const BytesView fault = is_first ? connect_too_large : "packet exceeds max_packet_size";
+  const Bytes fault =
+      (is_first ? "CONNECT exceeds " : "packet exceeds ") + name_size_limit(c, context_.settings);
   if (is_first) {
     // Decode the part that has arrived, to learn whether the client would understand a CONNACK.
     ByteReader in{bytes.substr(1)};

@@ -216,7 +216,8 @@ void Front::on_deadline(Connection& c) {
   } else if (c.reading.held_until <= context_.now) {
     disconnector_.disconnect(c, ReasonCode::quota_exceeded);
   } else if (keep_alive_deadline(c) <= context_.now) {
-    context_.report_denial(c, Denial::Kind::silent, {}, why_of(Denial::Kind::silent));
+    context_.report_denial(c, Denial::Kind::silent, {},
+                           why_of(Denial::Kind::silent, context_.settings));
     disconnector_.disconnect(c, ReasonCode::keep_alive_timeout);
   } else {
     if (c.access.review_due) authorizer_.review(c);

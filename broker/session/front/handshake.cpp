@@ -258,7 +258,7 @@ void Handshake::decide(Connection& c, mqtt::Connect& connect, const mqtt::Frame&
     c.handshake.pending->admission = admission;
     return;
   }
-  const NotOffered verdict = check_will(context_, authorizer_, c, connect.will);
+  const WillVerdict verdict = check_will(context_, authorizer_, c, connect.will);
   if (verdict.reason != ReasonCode::success) return reject(c, verdict.reason, verdict.why);
   attach(c, connect);
 }
@@ -301,9 +301,9 @@ void Handshake::attach(Connection& c, const mqtt::Connect& connect) {
   if (c.gateway) c.gateway->dates = MessageDates{context_.now};
   // Persistent sessions are accepted even now: their queues take memory until they are delivered.
   if (settings.low_memory && c.handshake.granted_expiry_s == 0 && !c.peer.own_bridge) {
-    constexpr auto kind = Denial::Kind::memory;
-    context_.denials.turn_away(kind, c.peer.address, context_.now);
-    return disconnector_.reject(c, reason_of(kind), why_of(kind));
+    const ExceededLimit limit = limit_of(Denial::Kind::memory, settings);
+    context_.denials.turn_away(limit, c.peer.address, context_.now);
+    return disconnector_.reject(c, reason_of(limit.kind), why_of(limit));
   }
   c.state = Connection::State::attaching;
   const bool has_leader = settings.leader_of(c.lane) != nowhere;
@@ -357,6 +357,8 @@ void Handshake::on(const hop::Attached& attached) {
   disconnector_.disconnect_if_too_large(*c, before);
   if (c->is_closing()) return;
   c->state = Connection::State::live;
+  if (context_.settings.cluster.member != 0 && !c->is_persistent())
+    context_.connections.add_clean(*c);
   report_connected(*c, context_.settings, context_.output);
   context_.send_control_packet(*c);
   c->handshake.pending.reset();
@@ -387,7 +389,8 @@ void Handshake::on_connect_timeout(Connection& c) {
   if (c.state == Connection::State::attaching) return;  // Its lane will answer.
   if (c.state == Connection::State::judging) return reject(c, ReasonCode::server_busy);
   if (c.peer.refusal == ReasonCode::success) {
-    context_.denials.turn_away(Denial::Kind::late, c.peer.address, context_.now);
+    context_.denials.turn_away(limit_of(Denial::Kind::late, context_.settings), c.peer.address,
+                               context_.now);
   }
   disconnector_.close(c);
 }

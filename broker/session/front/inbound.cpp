@@ -27,7 +27,11 @@ namespace {
 
 constexpr BytesView service_has_failed = "the authorization service has failed";
 constexpr BytesView alias_unset = "empty topic with an unknown topic alias";
-constexpr BytesView alias_beyond = "the topic alias exceeds max_topic_alias";
+
+[[gnu::cold]] Bytes alias_fault(ReasonCode reason, const ShardSettings& settings) {
+  if (reason == ReasonCode::protocol_error) return Bytes{alias_unset};
+  return "the topic alias exceeds max_topic_alias " + std::to_string(settings.topic_aliases_in);
+}
 
 // Each publish counts once. A QoS 2 publish is in `open_qos2` from when it is accepted, and in
 // `acks` too while its PUBREC waits for earlier acknowledgements.
@@ -102,8 +106,8 @@ bool Inbound::decode(Connection& c, const mqtt::Frame& frame, mqtt::Publish& p) 
   if (p.topic_alias != 0) {
     const ReasonCode reason = c.aliases.resolve(p.topic_alias, p.topic);
     if (reason != ReasonCode::success) {
-      const BytesView fault = reason == ReasonCode::protocol_error ? alias_unset : alias_beyond;
-      disconnector_.on_protocol_error(c, reason, PacketType::publish, fault);
+      disconnector_.on_protocol_error(c, reason, PacketType::publish,
+                                      alias_fault(reason, context_.settings));
       return false;
     }
   }
@@ -162,8 +166,9 @@ void Inbound::reject_lost(Connection& c, const mqtt::Publish& p, bool has_bad_de
   const ReasonCode reason =
       c.is_v5() ? ReasonCode::implementation_specific_error : ReasonCode::success;
   const AckText text = p.payload.empty() ? AckText::dropped : AckText::too_large;
-  context_.report_denial(c, action, p.topic,
-                         p.payload.empty() ? dropped_by_sender : payload_too_large);
+  context_.report_denial(
+      c, action, p.topic,
+      p.payload.empty() ? Bytes{dropped_by_sender} : payload_too_large(context_.settings));
   if (has_bad_delay || topic_.is_reserved || !authorizer_.acls_allow(c, action, p.topic) ||
       !authorizer_.service_allows(c, action, p.topic))
     return discard(c, p, reason, text);
@@ -308,7 +313,7 @@ void Inbound::keep_until_release(Connection& c, mqtt::PacketId id, const Message
   const std::uint64_t bytes = state.unreleased_bytes + message->encoded().size();
   if (bytes > context_.settings.max_waiting) {
     constexpr auto kind = Denial::Kind::unreleased;
-    context_.report_denial(c, kind, {}, why_of(kind));
+    context_.report_denial(c, kind, {}, why_of(kind, context_.settings));
     if (!c.is_v5()) return disconnector_.disconnect(c, reason_of(kind));
     return acknowledge(c, id, PacketType::pubrec, reason_of(kind), AckText::unreleased);
   }
@@ -355,7 +360,7 @@ void Inbound::on(const hop::Received& received) {
   constexpr auto kind = Denial::Kind::unreleased;
   const bool is_over_quota = received.result == hop::ReceiveResult::unreleased;
   const bool is_taken = received.result == hop::ReceiveResult::taken;
-  if (is_over_quota) context_.report_denial(*c, kind, {}, why_of(kind));
+  if (is_over_quota) context_.report_denial(*c, kind, {}, why_of(kind, context_.settings));
   if (!is_taken && !c->is_v5()) {
     if (is_over_quota) return disconnector_.disconnect(*c, reason_of(kind));
     return disconnector_.on_not_stored(*c);
@@ -384,7 +389,8 @@ bool Inbound::on_pubrel(Connection& c, mqtt::PacketId id) {
   InboundState& state = c.inbound;
   const auto found = state.unreleased.find(id);
   if (found == state.unreleased.end()) {
-    write_ack(c, {id, PacketType::pubcomp, ReasonCode::packet_identifier_not_found});
+    write_ack(c, {id, PacketType::pubcomp, ReasonCode::packet_identifier_not_found},
+              context_.settings);
     context_.send_control_packet(c);
     return true;
   }
@@ -418,8 +424,10 @@ void Inbound::on(const hop::Completed& completed) {
   if (release == Release::none) return;
   const bool is_known = completed.known || release == Release::resent;
   if (is_known && state.open_qos2 > 0) --state.open_qos2;
-  write_ack(*c, {completed.packet_id, PacketType::pubcomp,
-                 is_known ? ReasonCode::success : ReasonCode::packet_identifier_not_found});
+  write_ack(*c,
+            {completed.packet_id, PacketType::pubcomp,
+             is_known ? ReasonCode::success : ReasonCode::packet_identifier_not_found},
+            context_.settings);
   context_.send_control_packet(*c);
 }
 
@@ -440,13 +448,13 @@ void Inbound::acknowledge(Connection& c, mqtt::PacketId id, PacketType type, Rea
     c.inbound.acks.push(ack);
     return;
   }
-  write_ack(c, ack);
+  write_ack(c, ack, context_.settings);
   context_.send_control_packet(c);
 }
 
 void Inbound::send_ready_acks(Connection& c) {
   c.inbound.acks.release_ready([&](const AckRing::Entry& entry) {
-    write_ack(c, entry);
+    write_ack(c, entry, context_.settings);
     ++context_.counters.control_packets_out;
   });
   if (c.inbound.acks.empty()) {

@@ -454,8 +454,10 @@ bool Outbound::on_group_ack(Connection& c, PacketType type, const mqtt::Ack& ack
 
 void Outbound::send_pubrel(Connection& c, mqtt::PacketId id) {
   const bool is_known = c.outbound.window.on_pubrec(id);
-  write_ack(c, {id, PacketType::pubrel,
-                is_known ? ReasonCode::success : ReasonCode::packet_identifier_not_found});
+  write_ack(c,
+            {id, PacketType::pubrel,
+             is_known ? ReasonCode::success : ReasonCode::packet_identifier_not_found},
+            context_.settings);
   context_.send_control_packet(c);
 }
 

@@ -114,8 +114,12 @@ bool ReadGate::enforce_rate(Connection& c, const mqtt::Frame& frame) {
   if (ready <= context_.now) return false;
   if (settings.limits.ends_fast_clients && !settings.low_memory) {
     constexpr auto kind = Denial::Kind::client_rate;
-    context_.report_denial(c, kind, {}, why_of(kind));
-    disconnector_.disconnect(c, reason_of(kind), why_of(kind));
+    const bool exceeds_bytes = settings.limits.byte_rate != 0 && !c.reading.rate->bytes.has_any();
+    const Bytes why = exceeds_bytes
+                          ? why_of({kind, "max_client_byte_rate", settings.limits.byte_rate})
+                          : why_of({kind, "max_client_publish_rate", settings.limits.publish_rate});
+    context_.report_denial(c, kind, {}, why);
+    disconnector_.disconnect(c, reason_of(kind), why);
   } else {
     throttle_.wait(c.id, *c.reading.rate, ready, context_.now);
     c.reading.paused = true;

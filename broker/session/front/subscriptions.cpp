@@ -135,7 +135,7 @@ std::uint8_t Subscriptions::check_filter(const Connection& c, const mqtt::Subscr
   if (levels > context_.settings.limits.filter_levels ||
       entry.filter.size() > limits::topic_bytes) {
     constexpr auto kind = Denial::Kind::filter_levels;
-    context_.report_denial(c, kind, entry.filter, why_of(kind));
+    context_.report_denial(c, kind, entry.filter, why_of(kind, context_.settings));
     return static_cast<std::uint8_t>(reason_of(kind));
   }
   // As in mosquitto, an MQTT 3 subscription is accepted and delivers only what the ACL allows. A
@@ -194,7 +194,8 @@ void Subscriptions::join_groups(Connection& c, hop::Subscribed subscribed) {
   const bool is_over_quota =
       subscribed.codes.find(static_cast<char>(ReasonCode::quota_exceeded)) != Bytes::npos;
   if (is_over_quota && !context_.settings.low_memory) {
-    context_.report_denial(c, Denial::Kind::filters_full, {}, why_of(Denial::Kind::filters_full));
+    context_.report_denial(c, Denial::Kind::filters_full, {},
+                           why_of(Denial::Kind::filters_full, context_.settings));
   }
   const auto found = state.joins.find(subscribed.packet_id);
   if (found == state.joins.end()) return search_retained(c, std::move(subscribed));
@@ -265,7 +266,7 @@ void Subscriptions::on_retained_started(ConnectionId id) {
 
 void Subscriptions::send_suback(Connection& c, const hop::Subscribed& subscribed) {
   const std::size_t before = c.output.size();
-  write_suback(c, subscribed.packet_id, subscribed.codes);
+  write_suback(c, subscribed.packet_id, subscribed.codes, context_.settings);
   disconnector_.disconnect_if_too_large(c, before);
   context_.send_control_packet(c);
   context_.offer_mapped_commands(c);
@@ -335,7 +336,7 @@ void Subscriptions::on(const hop::Unsubscribed& unsubscribed) {
     return disconnector_.on_not_stored(*c);
   }
   const std::size_t before = c->output.size();
-  write_unsuback(*c, packet_id, unsubscribed.codes);
+  write_unsuback(*c, packet_id, unsubscribed.codes, context_.settings);
   disconnector_.disconnect_if_too_large(*c, before);
   context_.send_control_packet(*c);
 }

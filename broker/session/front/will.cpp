@@ -11,17 +11,17 @@
 
 namespace naru::broker {
 
-NotOffered check_will(FrontContext& context, Authorizer& authorizer, const Connection& c,
-                      std::optional<mqtt::Will>& will) {
+WillVerdict check_will(FrontContext& context, Authorizer& authorizer, const Connection& c,
+                       std::optional<mqtt::Will>& will) {
   using mqtt::ReasonCode;
   constexpr auto publish = Denial::Kind::publish;
-  constexpr NotOffered not_authorized{ReasonCode::not_authorized, {}};
+  const WillVerdict not_authorized{ReasonCode::not_authorized, {}};
   if (!will) return {};
   const ShardSettings& settings = context.settings;
   const BytesView topic = will->topic;
   if (is_delayed(topic)) {
     context.report_denial(c, publish, topic, no_delayed_will);
-    return {ReasonCode::topic_name_invalid, no_delayed_will};
+    return {ReasonCode::topic_name_invalid, Bytes{no_delayed_will}};
   }
   const TopicClass found = classify_topic(settings, topic, c.client_id, c.peer.own_bridge);
   if (found.is_reserved) {
@@ -31,12 +31,13 @@ NotOffered check_will(FrontContext& context, Authorizer& authorizer, const Conne
     return not_authorized;
   }
   if (is_too_large(settings, will->payload)) {
-    context.report_denial(c, publish, topic, payload_too_large);
-    return c.is_v5() ? NotOffered{ReasonCode::packet_too_large, payload_too_large} : not_authorized;
+    const Bytes why = payload_too_large(settings);
+    context.report_denial(c, publish, topic, why);
+    return c.is_v5() ? WillVerdict{ReasonCode::packet_too_large, why} : not_authorized;
   }
   if (const auto unsupported = find_not_offered(settings, c.peer, will->qos, will->retain)) {
     context.report_denial(c, publish, topic, unsupported->why);
-    return c.is_v5() ? *unsupported : not_authorized;
+    return c.is_v5() ? WillVerdict{unsupported->reason, Bytes{unsupported->why}} : not_authorized;
   }
   if (authorizer.acls_allow(c, publish, topic)) {
     if (authorizer.service_allows(c, publish, topic)) return {};

@@ -55,7 +55,7 @@ void Shard::introduce(Socket& socket) {
     const auto refusal = host_.locate_connection(socket.fd, peer.address);
     if (refusal) {
       core_.front().denials().turn_away(*refusal, peer.address, host_.now());
-      peer.refusal = reason_of(*refusal);
+      peer.refusal = reason_of(refusal->kind);
     }
   }
   PeerNames names = socket.channel->names(socket.listener.identity_from);

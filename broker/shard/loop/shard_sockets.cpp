@@ -123,7 +123,7 @@ void Shard::admit(int fd, Listener& listener) {
       ::close(fd);
       return;
     }
-    peer.refusal = reason_of(*refusal);
+    peer.refusal = reason_of(refusal->kind);
   }
   const int on = 1;  // Of no meaning to a Unix socket, and no harm.
   ::setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);

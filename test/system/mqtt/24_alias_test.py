@@ -151,7 +151,7 @@ def test_every_refusal_says_why(broker, join, unique):
     assert [answer.property("reason_string") for answer in refusals(client, unique())] == [
         OWN_TOPIC, OWN_TOPIC,
         "no message has this packet id", "no message has this packet id",
-        "the filter has more levels than max_filter_levels allows, or more than 4096 bytes"]
+        "the filter has more levels than max_filter_levels 128 allows, or more than 4096 bytes"]
 
 
 def test_who_does_not_ask_for_problems_hears_codes_alone(broker, join, unique):

@@ -36,7 +36,7 @@ def test_one_byte_more_is_refused_and_its_client_stays(broker, join, listener, q
     if qos != 0:
         assert answer.code == REFUSED
         assert answer.property("reason_string") == \
-            "the payload is larger than message_size_limit"
+            "the payload is larger than message_size_limit 100"
     client.publish(listener.topic, b"next", 1)
     assert broker.counter("denied_publishes") == before + 1
     assert listener.take().payload == b"next"

@@ -14,6 +14,8 @@ namespace {
 using mqtt::PacketType;
 using mqtt::ReasonCode;
 
+const ShardSettings settings;
+
 std::unique_ptr<Connection> client(std::uint32_t packet_size_max = 0, bool wants_reasons = true) {
   auto c = std::make_unique<Connection>();
   c->version = mqtt::Version::v5;
@@ -47,7 +49,7 @@ TEST_CASE("An acknowledgement that refuses says why where it fits",
 
   const std::uint32_t packet_size_max = GENERATE_COPY(0u, static_cast<std::uint32_t>(whole));
   auto c = client(packet_size_max);
-  write_ack(*c, {7, type, reason});
+  write_ack(*c, {7, type, reason}, settings);
   CHECK(c->output.size() == whole);
   const auto told = read<mqtt::Ack>(*c, mqtt::decode_ack);
   CHECK(told.packet_id == 7);
@@ -55,48 +57,49 @@ TEST_CASE("An acknowledgement that refuses says why where it fits",
   CHECK(told.reason_string == text);
 
   c = client(static_cast<std::uint32_t>(whole) - 1);
-  write_ack(*c, {7, type, reason});
+  write_ack(*c, {7, type, reason}, settings);
   CHECK(c->output.size() == 5);
 
   c = client(0, false);  // Request Problem Information is 0.
-  write_ack(*c, {7, type, reason});
+  write_ack(*c, {7, type, reason}, settings);
   CHECK(c->output.size() == 5);
 }
 
 TEST_CASE("An acknowledgement tells what is known beyond its code", "[session]") {
   const auto c = client();
-  write_ack(*c, {7, PacketType::puback, ReasonCode::quota_exceeded, true, AckText::not_stored});
+  write_ack(*c, {7, PacketType::puback, ReasonCode::quota_exceeded, true, AckText::not_stored},
+            settings);
   CHECK(read<mqtt::Ack>(*c, mqtt::decode_ack).reason_string == not_stored);
 }
 
 TEST_CASE("An acknowledgement that refuses nothing is as short as ever", "[session]") {
   const auto c = client();
-  write_ack(*c, {7, PacketType::puback, ReasonCode::success, true, AckText::not_stored});
+  write_ack(*c, {7, PacketType::puback, ReasonCode::success, true, AckText::not_stored}, settings);
   CHECK(c->output == Bytes{"\x40\x02\0\x07", 4});
   c->output.clear();
-  write_ack(*c, {7, PacketType::puback, ReasonCode::no_matching_subscribers});
+  write_ack(*c, {7, PacketType::puback, ReasonCode::no_matching_subscribers}, settings);
   CHECK(c->output == Bytes{"\x40\x03\0\x07\x10", 5});
   c->output.clear();
-  write_suback(*c, 7, BytesView{"\0\1", 2});
+  write_suback(*c, 7, BytesView{"\0\1", 2}, settings);
   CHECK(c->output == Bytes{"\x90\x05\0\x07\0\0\1", 7});
 }
 
 TEST_CASE("SUBACK and UNSUBACK say why their first refused filter was refused",
           "[session][MQTT-3.9.2-1][MQTT-3.11.2-1]") {
   auto c = client();
-  write_suback(*c, 7, "\1\x87\x97");
+  write_suback(*c, 7, "\1\x87\x97", settings);
   const auto suback = read<mqtt::Suback>(*c, mqtt::decode_suback);
   CHECK(suback.reason_string == "not authorized");
   CHECK(suback.codes.raw() == "\1\x87\x97");
   c->output.clear();
-  write_unsuback(*c, 7, "\x80\x80");
+  write_unsuback(*c, 7, "\x80\x80", settings);
   CHECK(read<mqtt::Unsuback>(*c, mqtt::decode_unsuback).reason_string == not_stored);
 
   c = client(12);
-  write_suback(*c, 7, "\1\x87\x97");
+  write_suback(*c, 7, "\1\x87\x97", settings);
   CHECK(read<mqtt::Suback>(*c, mqtt::decode_suback).reason_string.empty());
   c->output.clear();
-  write_unsuback(*c, 7, "\x80\x80");
+  write_unsuback(*c, 7, "\x80\x80", settings);
   CHECK(read<mqtt::Unsuback>(*c, mqtt::decode_unsuback).reason_string.empty());
 }
 

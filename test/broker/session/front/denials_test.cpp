@@ -86,10 +86,21 @@ TEST_CASE("No denial silences one of another kind or of somebody else", "[sessio
   bench.deny(Kind::connect, {"car1", "alice", "10.6.6.6"});  // Who only says so.
   bench.deny(Kind::connect, {"car1", "alice", "10.7.7.7"});
   bench.deny(Kind::connect, {"", "car1", "10.7.7.7"});
-  bench.denials.turn_away(Kind::full, "10.7.7.7:1", bench.clock.now());
+  bench.denials.turn_away({Kind::full, "max_connections", 1}, "10.7.7.7:1", bench.clock.now());
   CHECK(bench.told().size() == 9);
-  bench.denials.turn_away(Kind::full, "10.7.7.7:2", bench.clock.now());
+  bench.denials.turn_away({Kind::full, "max_connections", 1}, "10.7.7.7:2", bench.clock.now());
   CHECK(bench.told().empty());
+}
+
+TEST_CASE("A refusal by a limit states the option and its value", "[session][denials]") {
+  CHECK(why_of({Kind::full, "max_connections", 100}) == "max_connections 100 is reached");
+  ShardSettings settings;
+  settings.limits.subscriptions = 3;
+  CHECK(why_of(Kind::filters_full, settings) ==
+        "max_client_subscriptions 3 is reached, or the disk is full");
+  CHECK(why_of(Kind::late, settings) == "the client did not connect within connect_timeout 10s");
+  settings.limits.connect_timeout = Millis{1'500};
+  CHECK(why_of(Kind::late, settings).ends_with("connect_timeout 1500ms"));
 }
 
 TEST_CASE("What has to be told is told, and counted", "[session][denials]") {

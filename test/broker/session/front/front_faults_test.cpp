@@ -51,7 +51,7 @@ TEST_CASE("A broken packet is told to its client, the log and the metric", "[ses
       {Bytes{"\x30\x06\0\1a\2\x23\0", 8}, ReasonCode::malformed_packet,
        "malformed_packet in publish: invalid length, reserved bit or UTF-8"},
       {Bytes{"\x30\x07\0\1a\3\x23\0\x63", 9}, ReasonCode::topic_alias_invalid,
-       "topic_alias_invalid in publish: the topic alias exceeds max_topic_alias"},
+       "topic_alias_invalid in publish: the topic alias exceeds max_topic_alias 10"},
       {Bytes{"\x82\x0a\0\1\3\x21\0\5\0\1a\0", 12}, ReasonCode::malformed_packet,
        "malformed_packet in subscribe: property not allowed in this packet"},
       {Bytes{"\x20\3\0\0\0", 5}, ReasonCode::protocol_error,
@@ -59,7 +59,7 @@ TEST_CASE("A broken packet is told to its client, the log and the metric", "[ses
       {Bytes{"\x30\xff\xff\xff\xff\1", 6}, ReasonCode::malformed_packet,
        "malformed_packet in publish: invalid packet type or length"},
       {Bytes{"\x30\xff\xff\xff\x7f", 5}, ReasonCode::packet_too_large,
-       "packet_too_large in publish: packet exceeds max_packet_size"},
+       "packet_too_large in publish: packet exceeds max_packet_size 2097152"},
   }));
   CAPTURE(row.why);
   const auto shard = connected();
@@ -121,8 +121,7 @@ TEST_CASE("A CONNECT that is too large is answered where the client understands 
   CHECK(shard.is_closing());
   CHECK(shard.core.counters().protocol_errors == 1);
   CHECK(told_one(shard).address == "10.0.0.1:5");
-  CHECK(told_one(shard).why ==
-        "packet_too_large in connect: CONNECT exceeds max_packet_size or 256 KB");
+  CHECK(told_one(shard).why == "packet_too_large in connect: CONNECT exceeds 256 KB");
 }
 
 TEST_CASE("A first packet that is no CONNECT has a line in the log", "[session]") {
