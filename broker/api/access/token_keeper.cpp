@@ -38,17 +38,12 @@ awaitable<void> TokenKeeper::run() {
   const WallMillis wall = control_.wall();
   const WallMillis now = std::min(std::exchange(last_wall_, wall), wall);
   if (control_.home_elsewhere(RecordSet::key) != 0) co_return;
-  const std::vector<Bytes> names = find_overdue_tokens(*mirror_.records(), now);
-  for (const Bytes& name : names) {
-    auto reading = read_record(&control_, Bytes{token_kind}, name);
-    const std::optional<RecordSet::Entry> entry = co_await std::move(reading);
-    if (!entry) co_return;
-    if (!is_token_overdue(name, entry->value, now)) continue;
-    RecordSet::Change change{Bytes{token_kind}, name, std::nullopt, entry->version};
-    auto changing = commit_record(&control_, std::move(change), [] { return false; });
-    const std::optional<RecordSet::Verdict> verdict = co_await std::move(changing);
-    if (!verdict) co_return;
-  }
+  auto deleting = delete_expired_records(&control_, Bytes{token_kind},
+                                         find_overdue_tokens(*mirror_.records(), now),
+                                         [now](const RecordSet::Entry& entry) {
+                                           return is_token_overdue(entry.name, entry.value, now);
+                                         });
+  co_await std::move(deleting);
 }
 
 }  // namespace naru::broker

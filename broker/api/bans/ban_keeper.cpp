@@ -84,18 +84,14 @@ awaitable<bool> BanKeeper::ban_flapping(const FlappingClient* client, Millis dur
 
 // This node's list may lack a renewal, so the record decides.
 awaitable<void> BanKeeper::delete_expired(const BanList* bans) {
-  const std::vector<BanTarget> targets = bans->expired(control_.wall(), expired_bans_per_round);
-  for (const BanTarget& target : targets) {
-    auto reading = read_record(&control_, Bytes{storage::ban_kind}, target.key());
-    const std::optional<RecordSet::Entry> entry = co_await std::move(reading);
-    if (!entry) co_return;
-    const std::optional<Ban> ban = decode_ban(entry->name, entry->value);
-    if (!ban || !ban->has_expired(control_.wall())) continue;
-    RecordSet::Change change{Bytes{storage::ban_kind}, entry->name, std::nullopt, entry->version};
-    auto changing = commit_record(&control_, std::move(change), [] { return false; });
-    const std::optional<RecordSet::Verdict> verdict = co_await std::move(changing);
-    if (!verdict) co_return;
-  }
+  std::vector<Bytes> names;
+  for (const BanTarget& target : bans->expired(control_.wall(), expired_bans_per_round))
+    names.push_back(target.key());
+  return delete_expired_records(
+      &control_, Bytes{storage::ban_kind}, std::move(names), [this](const RecordSet::Entry& entry) {
+        const std::optional<Ban> ban = decode_ban(entry.name, entry.value);
+        return ban && ban->has_expired(control_.wall());
+      });
 }
 
 void BanKeeper::log_failure(const Bytes& client_id, const Bytes& reason) {

@@ -55,6 +55,20 @@ awaitable<std::optional<RecordSet::Entry>> read_record(Control* control, Bytes k
 }
 
 // NOLINTBEGIN(performance-unnecessary-value-param): a coroutine keeps its arguments.
+awaitable<void> delete_expired_records(Control* control, Bytes kind, std::vector<Bytes> names,
+                                       std::function<bool(const RecordSet::Entry&)> has_expired) {
+  for (const Bytes& name : names) {
+    auto reading = read_record(control, kind, name);
+    const std::optional<RecordSet::Entry> entry = co_await std::move(reading);
+    if (!entry) co_return;
+    if (!has_expired(*entry)) continue;
+    RecordSet::Change change{kind, name, std::nullopt, entry->version};
+    auto changing = commit_record(control, std::move(change), [] { return false; });
+    const std::optional<RecordSet::Verdict> verdict = co_await std::move(changing);
+    if (!verdict) co_return;
+  }
+}
+
 awaitable<HttpResponse> answer_with_page(Call call, Bytes kind, const char* list,
                                          std::function<Json(const RecordSet::Entry&)> to_json) {
   const auto limit = number_parameter(call.request.query, "limit", record_page);

@@ -18,6 +18,10 @@ awaitable<std::optional<RecordSet::Verdict>> commit_record(Control* control,
                                                            RecordSet::Change change,
                                                            std::function<bool()> abandoned);
 awaitable<std::optional<RecordSet::Entry>> read_record(Control* control, Bytes kind, Bytes name);
+// Deletes the records of these names whose present value has expired. It stops at the first call
+// that cannot be committed.
+awaitable<void> delete_expired_records(Control* control, Bytes kind, std::vector<Bytes> names,
+                                       std::function<bool(const RecordSet::Entry&)> has_expired);
 
 // Answers with {list: [...], "next": ...}: one page of a kind, by the query's limit and after.
 awaitable<HttpResponse> answer_with_page(Call call, Bytes kind, const char* list,
