@@ -24,21 +24,13 @@ bool is_selected(const CommandRow& row, const HistoryQuery& query) {
          (query.group.empty() || row.group == query.group);
 }
 
-// Returns the oldest commands that the query selects, and at least one more than its page can have.
-std::vector<CommandRow> oldest_selected(const Ledger& ledger, BytesView device,
-                                        const HistoryQuery& query) {
-  const auto age = [](const CommandRow& row) { return std::tie(row.created_at, row.id); };
-  std::vector<CommandRow> rows;  // A heap, with the newest on top.
-  ledger.each_of(device, [&](const CommandRow& row) {
-    if (!is_selected(row, query)) return true;
-    rows.push_back(row);
-    std::ranges::push_heap(rows, {}, age);
-    if (rows.size() <= *query.limit + 1) return true;
-    std::ranges::pop_heap(rows, {}, age);
-    rows.pop_back();
-    return true;
-  });
-  std::ranges::sort_heap(rows, {}, age);
+// Returns the commands that the query selects, and at least one more than its page can have.
+std::vector<CommandRow> selected_rows(const Ledger& ledger, BytesView device,
+                                      const HistoryQuery& query) {
+  const auto is_wanted = [&query](const CommandRow& row) { return is_selected(row, query); };
+  if (query.limit) return ledger.select(device, is_wanted, *query.limit + 1, Ledger::Keep::oldest);
+  std::vector<CommandRow> rows = ledger.of(device, unpaged_ended_max);
+  std::erase_if(rows, std::not_fn(is_wanted));
   return rows;
 }
 
@@ -90,9 +82,7 @@ Result<HistoryQuery> parse_history_query(const Query& query, BytesView piece) {
 HistoryPage history_page(LaneState& lane, BytesView device, const HistoryQuery& query) {
   HistoryPage page;
   PageBudget budget = query.budget;
-  for (const CommandRow& row : query.limit ? oldest_selected(lane.ledger(), device, query)
-                                           : lane.ledger().of(device, unpaged_ended_max)) {
-    if (!is_selected(row, query)) continue;
+  for (const CommandRow& row : selected_rows(lane.ledger(), device, query)) {
     if (page.commands.size() == query.limit || budget.is_spent()) {
       page.next = position_of(page.commands.back());
       break;

@@ -118,11 +118,9 @@ awaitable<bool> submit(Control* control, NewCommand command, std::shared_ptr<Sub
     if (!core.lanes().commands().is_granted(command)) {
       outcome->refusal = refuse(
           403, "the node that leads this device lacks the command_grant; reload it on every node");
-    } else if (const Bytes fault = core.lanes().check_room(command); !fault.empty()) {
-      const Ledger& ledger = core.lanes().lane(cluster::lane_of(command.device)).ledger();
-      const bool passes = fits_empty_quotas(core.settings(), command.payload.size()) ||
-                          ledger.usage_of(command.device).open != 0;
-      outcome->refusal = command.sender.mqtt && passes ? refuse_for_now(fault) : refuse(409, fault);
+    } else if (const auto full = core.lanes().commands().check_room(command)) {
+      outcome->refusal = command.sender.mqtt && full->is_passing ? refuse_for_now(full->text)
+                                                                 : refuse(409, full->text);
     }
     if (outcome->refusal) return false;
     outcome->is_created = core.lanes().submit(command, request);

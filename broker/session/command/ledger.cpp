@@ -16,13 +16,16 @@ constexpr std::array<std::string_view, command_state_count> state_names = {
     "queued", "sent",     "delivered", "accepted",  "running",   "succeeded",
     "failed", "rejected", "expired",   "cancelled", "superseded"};
 
-Bytes ended_key(BytesView device, BytesView id) { return (Bytes{device} + '\0').append(id); }
-
 CommandRow decode_ended(BytesView value) {
   CommandRow row;
   const bool is_whole = storage::decode_command(value, row);
   NARU_CHECK(is_whole);
   return row;
+}
+
+// The length separates the group from the id, since a group can contain a zero.
+Bytes group_key(BytesView device, BytesView group, BytesView id) {
+  return name_in(device, std::to_string(group.size()).append(":").append(group).append(id));
 }
 
 auto age_of(const CommandRow& row) { return std::tie(row.created_at, row.id); }
@@ -103,14 +106,20 @@ void Ledger::store_totals(BytesView device, const Totals& totals) {
 void Ledger::count(const CommandRow& row) {
   const auto state = static_cast<std::size_t>(state_of(row));
   ++counts_[state];
-  if (!has_ended(state_of(row))) bytes_ += memory_of(row);
+  if (!has_ended(state_of(row))) {
+    bytes_ += memory_of(row);
+    if (!row.group.empty()) grouped_.insert(group_key(row.device, row.group, row.id));
+  }
   if (is_campaign_command(row.id)) ++campaigns_[row.id][state];
 }
 
 void Ledger::uncount(const CommandRow& row) {
   const auto state = static_cast<std::size_t>(state_of(row));
   --counts_[state];
-  if (!has_ended(state_of(row))) bytes_ -= memory_of(row);
+  if (!has_ended(state_of(row))) {
+    bytes_ -= memory_of(row);
+    if (!row.group.empty()) grouped_.erase(group_key(row.device, row.group, row.id));
+  }
   if (!is_campaign_command(row.id)) return;
   const auto counts = campaigns_.find(row.id);
   --counts->second[state];
@@ -135,7 +144,7 @@ WallMillis Ledger::newest_open_at(BytesView device) const {
 void Ledger::put(const CommandRow& row) {
   if (row.steps.empty()) return;
   if (has_ended(state_of(row))) {
-    const auto old = ended_.put(ended_key(row.device, row.id), storage::encode_command(row));
+    const auto old = ended_.put(name_in(row.device, row.id), storage::encode_command(row));
     old ? uncount(decode_ended(*old)) : void(erase_open(row.device, row.id));
   } else {
     put_open(row);
@@ -154,7 +163,8 @@ void Ledger::put_open(const CommandRow& row) {
     node.value() = row;
     open_.insert(next, std::move(node));
   } else {
-    if (find(row.device, row.id) != nullptr) erase(row.device, row.id);
+    // A row always replaces the one with its id, even an ended one.
+    if (ended_.find(name_in(row.device, row.id))) erase(row.device, row.id);
     open_.insert(row);
   }
   totals.add(row);
@@ -174,14 +184,14 @@ bool Ledger::erase_open(BytesView device, BytesView id) {
 
 void Ledger::erase(BytesView device, BytesView id) {
   if (erase_open(device, id)) return;
-  if (const auto old = ended_.erase(ended_key(device, id))) uncount(decode_ended(*old));
+  if (const auto old = ended_.erase(name_in(device, id))) uncount(decode_ended(*old));
   unload();
 }
 
 const CommandRow* Ledger::find(BytesView device, BytesView id) const {
   if (const auto found = open_.find(Place{device, id}); found != open_.end()) return &*found;
   if (const auto found = loaded_.find(Place{device, id}); found != loaded_.end()) return &*found;
-  const std::optional<Bytes> value = ended_.find(ended_key(device, id));
+  const std::optional<Bytes> value = ended_.find(name_in(device, id));
   return value ? &*loaded_.insert(decode_ended(*value)).first : nullptr;
 }
 
@@ -197,7 +207,7 @@ void Ledger::each_of(BytesView device, const Visitor& visit, BytesView id_prefix
        at != open_.end() && at->device == device && at->id.starts_with(id_prefix); ++at) {
     if (!visit(*at)) return;
   }
-  each_ended(ended_key(device, id_prefix), step);
+  each_ended(name_in(device, id_prefix), step);
 }
 
 void Ledger::each(const std::function<void(const CommandRow&)>& visit) const {
@@ -206,8 +216,13 @@ void Ledger::each(const std::function<void(const CommandRow&)>& visit) const {
 }
 
 bool Ledger::knows(BytesView device) const {
+  if (usage_of(device).open != 0) return true;
+  const Bytes prefix = name_in(device, {});
   bool is_known = false;
-  each_of(device, [&](const CommandRow&) { return is_known = true, false; });
+  ended_.each_from(prefix, [&](BytesView key, BytesView /*value*/) {
+    is_known = key.starts_with(prefix);
+    return false;
+  });
   return is_known;
 }
 
@@ -220,17 +235,38 @@ std::vector<const CommandRow*> Ledger::open_of(BytesView device) const {
   return rows;
 }
 
-std::vector<CommandRow> Ledger::of(BytesView device, std::size_t ended_max) const {
-  std::vector<CommandRow> rows;  // A heap, with the oldest on top.
+std::vector<Bytes> Ledger::open_in_group(BytesView device, BytesView group) const {
+  const Bytes prefix = group_key(device, group, {});
+  std::vector<Bytes> ids;
+  for (auto at = grouped_.lower_bound(prefix); at != grouped_.end() && at->starts_with(prefix);
+       ++at)
+    ids.push_back(at->substr(prefix.size()));
+  return ids;
+}
+
+std::vector<CommandRow> Ledger::select(BytesView device, const Visitor& is_wanted,
+                                       std::size_t count, Keep keep) const {
+  const auto is_kept_before = [keep](const CommandRow& a, const CommandRow& b) {
+    return keep == Keep::oldest ? age_of(a) < age_of(b) : age_of(a) > age_of(b);
+  };
+  std::vector<CommandRow> rows;  // A heap, with the next one to drop on top.
   each_of(device, [&](const CommandRow& row) {
-    if (!has_ended(state_of(row))) return true;
+    if (!is_wanted(row)) return true;
     rows.push_back(row);
-    std::ranges::push_heap(rows, std::greater{}, age_of);
-    if (rows.size() <= ended_max) return true;
-    std::ranges::pop_heap(rows, std::greater{}, age_of);
+    std::ranges::push_heap(rows, is_kept_before);
+    if (rows.size() <= count) return true;
+    std::ranges::pop_heap(rows, is_kept_before);
     rows.pop_back();
     return true;
   });
+  std::ranges::sort(rows, {}, age_of);
+  return rows;
+}
+
+std::vector<CommandRow> Ledger::of(BytesView device, std::size_t ended_max) const {
+  std::vector<CommandRow> rows = select(
+      device, [](const CommandRow& row) { return has_ended(state_of(row)); }, ended_max,
+      Keep::newest);
   for (const CommandRow* const row : open_of(device)) rows.push_back(*row);
   std::ranges::sort(rows, {}, age_of);
   return rows;

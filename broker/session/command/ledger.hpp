@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "broker/mqtt/routing/filter_index.hpp"
+#include "broker/session/command/name_in.hpp"
 #include "storage/tables/paged_map.hpp"
 #include "storage/tables/records.hpp"
 
@@ -76,6 +77,12 @@ class Ledger {
   // the newest `ended_max` ended ones.
   std::vector<const CommandRow*> open_of(BytesView device) const;
   std::vector<CommandRow> of(BytesView device, std::size_t ended_max) const;
+  // Returns up to `count` of the device's commands that are wanted, oldest first.
+  enum class Keep : std::uint8_t { oldest, newest };
+  std::vector<CommandRow> select(BytesView device, const Visitor& is_wanted, std::size_t count,
+                                 Keep keep) const;
+  // Returns the ids of the device's open commands in a group.
+  std::vector<Bytes> open_in_group(BytesView device, BytesView group) const;
   bool knows(BytesView device) const;
 
   // Of open commands. An ended one counts against no limit.
@@ -136,8 +143,9 @@ class Ledger {
   void uncount(const CommandRow& row);
 
   Rows open_;
-  storage::PagedMap ended_;  // By device, zero, id.
-  mutable Rows loaded_;      // The ended commands that find() has returned.
+  storage::PagedMap ended_;               // By device, zero, id.
+  mutable Rows loaded_;                   // The ended commands that find() has returned.
+  std::set<Bytes, std::less<>> grouped_;  // The open commands with a group; see group_key().
   // Only of devices that have several open commands. A campaign gives most devices their only one.
   std::map<Bytes, Totals, std::less<>> totals_;
   StateCounts counts_{};

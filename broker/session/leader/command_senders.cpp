@@ -57,7 +57,6 @@ void CommandSenders::erase(LaneState& lane, const CommandRow& command, UnitDraft
   for (const DeviceRowKind kind : {DeviceRowKind::sender, DeviceRowKind::mqtt_sender}) {
     if (rows_.latest(lane, {kind, id}) != nullptr) rows_.put(lane, {kind, id}, {}, unit);
   }
-  forget(command);
 }
 
 CommandSenders::Account& CommandSenders::charge(const CommandRow& command,

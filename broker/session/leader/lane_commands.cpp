@@ -182,7 +182,7 @@ Ledger::Usage LaneCommands::usage_of(const LaneState& lane, BytesView device) co
   return usage;
 }
 
-Bytes LaneCommands::check_room(const NewCommand& command) {
+std::optional<QuotaRefusal> LaneCommands::check_room(const NewCommand& command) {
   const LaneId id = cluster::lane_of(command.device);
   if (!context_.decides(id) || latest(context_.led(id), command.device, command.id) != nullptr)
     return {};
@@ -201,7 +201,7 @@ Bytes LaneCommands::check_room(const NewCommand& command) {
   if (command.guard && command.guard->waits &&
       std::cmp_greater_equal(std::ranges::count_if(guards_.held_ids(command.device), is_counted),
                              held_commands_max)) {
-    return "32 commands of this device are waiting for their guards; cancel some";
+    return QuotaRefusal{"32 commands of this device are waiting for their guards; cancel some"};
   }
   Ledger::Usage usage = usage_of(lane, command.device);
   const CommandSenders::Usage limited = senders_.usage_of(command.device, {});
@@ -379,9 +379,7 @@ void LaneCommands::stop(LaneState& lane, const CommandRow& row, CommandState sta
 void LaneCommands::supersede(LaneState& lane, const CommandRow& by, UnitDraft& unit) {
   if (by.group.empty()) return;
   std::set<Bytes> ids;
-  for (const CommandRow* row : lane.ledger().open_of(by.device)) {
-    if (row->group == by.group) ids.insert(row->id);
-  }
+  for (Bytes& id : lane.ledger().open_in_group(by.device, by.group)) ids.insert(std::move(id));
   for (const auto& [name, pending] : entries_of_device(latest_[lane.lane()], by.device)) {
     if (pending.row.group == by.group) ids.insert(pending.row.id);
   }
@@ -660,7 +658,7 @@ void LaneCommands::erase_ended(LaneState& lane, BytesView device) {
     const StoreMillis at = erase_at(row, context_.settings.limits.command_retention);
     // What is due stays so, in case its record is not committed.
     next = std::min(next, at > context_.store_now ? at : context_.store_now + retry_after);
-    // A late result may be on its way to the disk.
+    // The record of a late result may be in flight.
     if (at > context_.store_now || latest_[lane.lane()].contains(name_in(device, row.id)))
       return ++kept, true;
     erase(lane, row, unit);
@@ -716,7 +714,7 @@ bool LaneCommands::is_writing(BytesView device) const {
 }
 
 void LaneCommands::committed(LaneState& lane, const CommandRow& row) {
-  // A late result can store a command again whose erasure was on its way to the disk.
+  // A late result can store a command again whose erasure was in flight.
   if (!forget_latest(row)) return has_ended(state_of(row)) ? follow(lane, row) : void();
   follow(lane, row);
   context_.notify(&DeviceEvents::on_command_settled, lane, row, false);

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/session/leader/command_holds.hpp"
+#include "broker/session/leader/command_quota.hpp"
 #include "broker/session/leader/command_results.hpp"
 #include "broker/session/leader/command_senders.hpp"
 #include "broker/session/leader/lane_context.hpp"
@@ -57,8 +58,9 @@ class LaneCommands {
   // Returns true if the command's sender may send only some command names.
   bool has_name_limit(const LaneState& lane, const CommandRow& row) const;
 
-  // Each returns why the ledger has no room for it, or an empty string. A repeat always has room.
-  Bytes check_room(const NewCommand& command);
+  // Returns nothing if the ledger has room for the command. A repeat always has room.
+  std::optional<QuotaRefusal> check_room(const NewCommand& command);
+  // Returns why the ledger has no room for the result, or an empty string.
   Bytes check_room(LaneState& lane, BytesView device, BytesView id, BytesView result);
 
   void on(const hop::CommandOffer& offer);

@@ -74,7 +74,6 @@ class LaneShard {
   // ---- from the API; `request` comes back in ShardOutput::answered ----
   // Returns false if no command was created, for instance because its id is taken.
   bool submit(const NewCommand& command, std::uint64_t request);
-  Bytes check_room(const NewCommand& command);
   bool cancel(BytesView device, BytesView id, std::uint64_t request);  // False: it has ended.
   bool clear_retained(const std::vector<Bytes>& topics, std::uint64_t request);  // False: none.
   LaneStreams& streams();  // For consumers and sinks.

@@ -47,9 +47,6 @@ void LaneShard::on(const hop::GroupTaken& taken) { parts_->groups.on(taken); }
 bool LaneShard::submit(const NewCommand& command, std::uint64_t request) {
   return decides(command.device, request) && parts_->commands.submit(command, request);
 }
-Bytes LaneShard::check_room(const NewCommand& command) {
-  return parts_->commands.check_room(command);
-}
 bool LaneShard::cancel(BytesView device, BytesView id, std::uint64_t request) {
   return !decides(device, request) || parts_->commands.cancel(device, id, request);
 }

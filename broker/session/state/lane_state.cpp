@@ -30,12 +30,6 @@ bool Seen::operator<(const Seen& other) const {
   return std::tie(stream, rule) < std::tie(other.stream, other.rule);
 }
 
-Bytes name_in(BytesView stream, BytesView name) {
-  Bytes whole{stream};
-  whole.push_back('\0');
-  return whole.append(name);
-}
-
 namespace {
 
 Route route_of(LaneId lane, SessionNumber session, const FilterRow& row) {

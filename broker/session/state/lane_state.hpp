@@ -41,9 +41,6 @@ struct Seen {
 // Whose record it is. Known of those that may come again.
 Bytes rule_of(const storage::StreamRow& row);
 
-// A stream, a zero, and a key or a consumer of it.
-Bytes name_in(BytesView stream, BytesView name);
-
 // Returns the lower of two journal numbers, where 0 stands for none.
 inline std::uint64_t older_entry(std::uint64_t a, std::uint64_t b) {
   return a == 0 || (b != 0 && b < a) ? b : a;

@@ -75,6 +75,26 @@ TEST_CASE("A list has all open commands and the newest ended ones", "[ledger]") 
   CHECK(ledger.find("car", "c1") != nullptr);
 }
 
+TEST_CASE("A group has the open commands of its own name and device", "[ledger]") {
+  Ledger ledger;
+  const auto put = [&](const char* device, const char* id, const char* group, CommandState state) {
+    CommandRow grouped = row(id, state, 1);
+    grouped.device = device;
+    grouped.group = group;
+    ledger.put(grouped);
+  };
+  put("car", "a", "door", CommandState::queued);
+  put("car", "b", "door", CommandState::sent);
+  put("car", "c", "doors", CommandState::queued);
+  put("car1", "d", "door", CommandState::queued);
+  put("car", "b", "door", CommandState::delivered);
+  CHECK(ledger.open_in_group("car", "door") == std::vector<Bytes>{"a", "b"});
+  put("car", "a", "door", CommandState::superseded);
+  CHECK(ledger.open_in_group("car", "door") == std::vector<Bytes>{"b"});
+  ledger.erase("car", "b");
+  CHECK(ledger.open_in_group("car", "door").empty());
+}
+
 TEST_CASE("The ledger's totals equal those of its rows after any change", "[ledger]") {
   const std::vector<Bytes> devices{"car", "car1", "van"}, ids{"a", "campaign-x", "campaign-y", "z"};
   Rng rng{GENERATE(1u, 2u, 3u)};

@@ -67,10 +67,13 @@ TEST_CASE("An uncommitted command counts as open", "[session][command]") {
     rental.lane().ledger().put(row);
   }
   NewCommand command{Bytes{device}, "last", "unlock", "null", {}, 60'000, 60'000};
-  CHECK(rental.core.lanes().check_room(command).empty());
+  CHECK_FALSE(rental.core.lanes().commands().check_room(command));
   rental.core.lanes().submit(command, 1);
   command.id = "beyond";
-  CHECK(rental.core.lanes().check_room(command).find("10,000") != Bytes::npos);
+  const QuotaRefusal refusal =
+      rental.core.lanes().commands().check_room(command).value_or(QuotaRefusal{});
+  CHECK(refusal.text.contains("10,000"));
+  CHECK(refusal.is_passing);
 }
 
 TEST_CASE("A command that arrives after the revocation is cancelled", "[session][command]") {
