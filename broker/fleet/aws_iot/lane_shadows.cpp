@@ -244,7 +244,8 @@ ShadowVerdict LaneShadows::update(ShadowName shadow, const AwsMessage& message,
   if (is_new && is_named &&
       (index.names().size() >= ShadowIndex::named_max ||
        !has_room_for_index(shadow.thing, false))) {
-    return {507, "A thing can have 32 named shadows, and max_devices limits the things"};
+    return {507, "A thing can have 32 named shadows, and max_devices " +
+                     std::to_string(context_.settings.fleet.max_devices) + " limits the things"};
   }
   if (own != nullptr) {
     const storage::Stamp& stamp = own->message.message->view().stamp;
