@@ -75,10 +75,15 @@ HttpExchange::~HttpExchange() = default;
 
 awaitable<HttpExchange::Failure> HttpExchange::read_until(bool is_whole) {
   Bytes& input = channel_.input();
+  std::size_t parsed_bytes = 0;
   while (!(is_whole ? parser_->is_done() : parser_->is_header_done())) {
     if (!input.empty()) {
       boost::system::error_code error;
-      input.erase(0, parser_->put(input, error));
+      const std::size_t taken = parser_->put(input, error);
+      input.erase(0, taken);
+      // The parser's own limit omits the lines that it has finished in earlier calls.
+      parsed_bytes += taken;
+      if (!is_whole && parsed_bytes > header_bytes_max) error = http::error::header_limit;
       if (!error) continue;
       if (error != http::error::need_more || input.size() > unparsed_bytes_max) {
         co_return response_to_error(error);

@@ -52,8 +52,7 @@ struct FleetSettings {
   // These never change while narud runs. The URL is empty if firmware is not served.
   Bytes firmware_url{};
   bool fills_job_urls = false;
-  std::uint64_t max_devices =
-      0;  // As configured. Refusals report it; devices_per_lane enforces it.
+  std::uint64_t max_devices = 0;  // For refusals. devices_per_lane enforces it.
 };
 
 }  // namespace naru::broker

@@ -134,8 +134,7 @@ def test_the_header_of_a_request(broker):
         return status_of(api, (start + "X: ".ljust(field_bytes - 4, "x") + "\r\n\r\n").encode())
 
     assert status_with(16 * KIB - len(start))[0] == 200
-    # The parser does not count all lines that it has finished, so one field exceeds the limit.
-    status, body = status_with(16 * KIB + 1)
+    status, body = status_with(16 * KIB - len(start) + 1)
     assert status == 431 and "16 KiB" in body
 
 
