@@ -29,6 +29,10 @@ enum class PlantedFault : std::uint8_t {
   keep_ended_commands,  // The ledger keeps a command beyond its retention.
   hold_finished_work,   // Ended commands stay in memory.
 
+  hide_late_result,        // A reply to a cancelled or superseded command adds no event.
+  command_unheard_device,  // An MQTT 3 device gets a command while its reports are withheld.
+  forget_refusals,         // After a restart, a guard does not know that reports were refused.
+
   // Of sinks.
   hide_sink_stall,         // A stalled sink reports that it delivers.
   skip_sink_backlog,       // A sink that starts continues at the end of each lane.
