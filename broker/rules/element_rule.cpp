@@ -21,7 +21,7 @@ class SampleList {
   // `unchanged` is the sample if the rule selects nothing. Adds none if it sets scope.fault.
   void add(Scope& scope, BytesView unchanged) {
     const auto mode = rule_.is_state ? Selection::Mode::report : Selection::Mode::record;
-    Sample sample{rule_.report.time_of(scope), {}};
+    Sample sample{rule_.report.time_of(scope, scope.message.payload), {}};
     if (scope.fault) {
       scope.odd_field = std::exchange(scope.fault, std::nullopt).value_or("");
       sample.time = 0;
@@ -40,8 +40,8 @@ class SampleList {
   std::size_t bytes() const { return bytes_; }
 
   bool has_order() const {
-    return !rule_.report.has_time() || samples_.size() == 1 ||
-           std::ranges::all_of(samples_, is_timed);
+    return samples_.size() == 1 || std::ranges::all_of(samples_, is_timed) ||
+           (!rule_.report.has_time() && std::ranges::none_of(samples_, is_timed));
   }
 
   Bytes array() const {

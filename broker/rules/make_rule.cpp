@@ -31,6 +31,7 @@ std::optional<TextFault> add_sample_expressions(const RuleText& text, Rule& rule
     return !fault && !line.empty();
   };
   const auto add_report = [&](ReportFields& report, FieldList& fields) {
+    if (is_state) report.use_usual_time();
     if (is_given("time", text.time)) fault = report.parse_time(text.time, fields);
     if (is_given("position", text.position)) fault = report.parse_position(text.position, fields);
     if (is_given("transient", text.transient)) fault = report.parse_transient(text.transient);

@@ -4,11 +4,16 @@
 #include "broker/rules/expression_parser.hpp"
 #include "broker/rules/report_head.hpp"
 #include "broker/rules/unix_time.hpp"
+#include "broker/rules/usual_time.hpp"
 
 namespace naru::broker {
 
 std::optional<TextFault> ReportFields::parse_time(BytesView line, FieldList& fields) {
-  return parse_whole(line, fields, time_);
+  uses_usual_time_ = false;
+  std::optional<TextFault> fault = parse_whole(line, fields, time_);
+  if (time_ && time_->root().op == Expression::Op::constant && time_->root().value.is_null())
+    time_.reset();
+  return fault;
 }
 
 std::optional<TextFault> ReportFields::parse_position(BytesView line, FieldList& fields) {
@@ -40,9 +45,10 @@ std::optional<TextFault> ReportFields::parse_transient(BytesView line) {
   return parser.fault();
 }
 
-std::optional<double> ReportFields::time_of(Scope& scope) const {
-  const Value value = time_ ? time_->evaluate(scope) : Value{};
-  if (time_ && !scope.fault && value.is_null() && scope.odd_field.empty())
+std::optional<double> ReportFields::time_of(Scope& scope, BytesView json) const {
+  if (!time_) return uses_usual_time_ ? find_usual_time(json, scope.local_time()) : std::nullopt;
+  const Value value = time_->evaluate(scope);
+  if (!scope.fault && value.is_null() && scope.odd_field.empty())
     scope.odd_field = "the time " + Bytes{time_->text()} + " is missing";
   if (scope.fault || value.is_null()) return std::nullopt;
   const std::optional<double> millis = unix_millis_of(value, scope.local_time());

@@ -37,8 +37,9 @@ bool starts_like_object(BytesView payload) {
 
 }  // namespace
 
-Rule::Outcome Rule::make_state(const MessageView& message, Scope& scope, Outcome outcome) const {
-  const std::optional<double> millis = report.time_of(scope);
+Rule::Outcome Rule::date_report(BytesView json, Scope& scope, Outcome outcome) const {
+  const MessageView& message = scope.message;
+  const std::optional<double> millis = report.time_of(scope, json);
   if (scope.fault) return dead(message, StreamNote::wrong_type, *scope.fault);
   outcome.head.evidence = millis ? Evidence::of_stated_time(*millis, message.stamp.received_at)
                                  : evidence_without_time(message);
@@ -154,9 +155,8 @@ Rule::Outcome Rule::make(const DecodedPayload& decoded, Scope& scope) const {
     if (!outcome.payload) outcome.payload = message.payload;
     if (starts_like_object(*outcome.payload)) report.add_members(scope, *outcome.payload);
   }
-  outcome.head.evidence = evidence_without_time(message);
-  if (!report.has_time()) return outcome;
-  return make_state(message, scope, std::move(outcome));
+  if (!is_state) return outcome;
+  return date_report(decoded.json(), scope, std::move(outcome));
 }
 
 std::optional<Rule::Outcome> Rule::reject_envelope(const MessageView& message,
@@ -242,17 +242,19 @@ Rule::Outcome Rule::put_under(Bytes own_key, const MessageView& message) const {
       judge_envelope(message.payload, split, beside(message)) == Envelope::good) {
     note_envelope(outcome);
   }
-  if (!report.has_time() && !(elements && elements->report.has_time())) return outcome;
-  // The payload is the rule's output. If that no longer shows when it was measured, the report
-  // counts as older than any other; its arrival would make a backlog fresh.
-  outcome.head.evidence.measured_at = 1;
+  if (stream != state_stream) return outcome;
   std::vector<JsonSpan> found(fields.paths().size());
-  if (elements || !select.empty() || !scan_json(message.payload, fields.paths(), found))
-    return outcome;
+  if (report.has_time() || (elements && elements->report.has_time())) {
+    // The payload is the rule's output. If that no longer shows when it was measured, the report
+    // counts as older than any other; its arrival would make a backlog fresh.
+    outcome.head.evidence.measured_at = 1;
+    if (elements || !select.empty() || !scan_json(message.payload, fields.paths(), found))
+      return outcome;
+  }
   Texts texts;
   Scope scope{message, found, texts};
   scope.zone = &input.zone;
-  return make_state(message, scope, std::move(outcome));
+  return date_report(message.payload, scope, std::move(outcome));
 }
 
 void Rule::note_envelope(Outcome& outcome) const {

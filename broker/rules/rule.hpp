@@ -73,7 +73,7 @@ struct Rule {
   Outcome judge_payload(DecodedPayload& decoded, const LookupTable* table) const;
   Outcome dead(const storage::MessageView& message, StreamNote why, BytesView text) const;
   void note_envelope(Outcome& outcome) const;
-  Outcome make_state(const storage::MessageView& message, Scope& scope, Outcome outcome) const;
+  Outcome date_report(BytesView json, Scope& scope, Outcome outcome) const;
   // Decodes and scans the payload. `found` has room for each path.
   Result<void> read(DecodedPayload& decoded, std::span<JsonSpan> found) const;
   const std::vector<JsonPath>& paths() const {

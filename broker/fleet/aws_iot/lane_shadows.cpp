@@ -75,8 +75,6 @@ std::optional<DeviceReplies::Reply> shadow_delta(const LaneContext& context, Dev
   return reply;
 }
 
-// The SDKs queue updates while they are offline, and do not mark them. No rule names the field of
-// an update's time, so a usual field dates no value. It only disproves that the update is live.
 Evidence evidence_of_update(const Evidence& of_request, const StateUpdate& patch,
                             const AwsMessage& message, WallMillis now) {
   const LocalTime local{nullptr, static_cast<std::int64_t>(now)};
@@ -84,7 +82,7 @@ Evidence evidence_of_update(const Evidence& of_request, const StateUpdate& patch
   if (stated == 0)
     stated =
         guess_time({{Bytes{"timestamp"} + '\0', Bytes{message.member("timestamp").raw}}}, local);
-  return stated != 0 && stated + clock_tolerance < now ? Evidence{} : of_request;
+  return evidence_of_stated_update(of_request, stated, now);
 }
 
 // An index that cannot be decoded is rebuilt from the shadows. The start has logged the error.

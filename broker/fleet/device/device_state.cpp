@@ -131,6 +131,14 @@ StateSection::Order DeviceState::place_own(Position& message, bool has_own_time)
   return StateSection::Order::wins_ties;
 }
 
+WallMillis DeviceState::last_report_at() const {
+  for (const StateLeaves* const list :
+       {&desired.leaves(), &desired.removals(), &reported.removals()}) {
+    if (std::ranges::count(*list, updated_at, &StateLeaf::at) != 0) return 0;
+  }
+  return updated_at;
+}
+
 Bytes DeviceState::json(BytesView device, BytesView client_token) const {
   JsonObjectWriter times;
   times.raw("reported", times_json(reported.leaves()));

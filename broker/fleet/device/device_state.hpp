@@ -59,6 +59,9 @@ struct DeviceState {
     return fixes.newest(find_position(reported.leaves()), now);
   }
 
+  // Returns when the last report arrived, or 0 if the document was changed otherwise since.
+  WallMillis last_report_at() const;
+
   std::size_t bytes() const { return reported.bytes() + desired.bytes(); }
   bool is_too_large() const { return bytes() > state_bytes_max; }
   Bytes delta_json() const { return values_json(desired.missing_from(reported)); }

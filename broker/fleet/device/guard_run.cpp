@@ -8,7 +8,7 @@ namespace naru::broker {
 void GuardRun::observe(BytesView device, const StateSection& reported, WallMillis now,
                        const ConditionContext& context) {
   const bool holds = condition_.check_values(reported, now, 0, 0, context).failure.empty() &&
-                     condition_.check(device, reported, context, true).empty();
+                     condition_.test(device, reported, context) == true;
   std::vector<WallMillis> times;
   for (const JsonPath& path : condition_.fields().paths())
     times.push_back(reported.time_of(path).value_or(0));

@@ -70,6 +70,20 @@ struct Freshness {
   }
 };
 
+// Returns words about the device's clock if the value of this time came with the last report, and
+// would be fresh by that report's arrival. Otherwise it returns an empty string.
+Bytes explain_lag(const Freshness& freshness, const StateSection& reported, WallMillis at,
+                  WallMillis reported_at) {
+  constexpr WallMillis lag_min = 2'000;
+  if (at + lag_min > reported_at || reported.has_newer({}, at) ||
+      !freshness.check(reported_at, false).empty())
+    return {};
+  return "; the last report arrived " +
+         std::to_string((freshness.now - std::min(freshness.now, reported_at)) / 1000) +
+         " s ago, so it has waited or the device's clock is " +
+         std::to_string((reported_at - at) / 1000) + " s behind";
+}
+
 // An array is one leaf, so the path ends before its first index.
 Bytes leaf_path_of_field(const JsonPath& path) {
   Bytes text;
@@ -94,6 +108,14 @@ Result<StateCondition> StateCondition::parse(BytesView text) {
 
 Bytes StateCondition::check(BytesView device, const StateSection& reported,
                             const ConditionContext& context, bool is_strict) const {
+  Bytes failure;
+  evaluate(device, reported, context, is_strict, &failure);
+  return failure;
+}
+
+std::optional<bool> StateCondition::evaluate(BytesView device, const StateSection& reported,
+                                             const ConditionContext& context, bool is_strict,
+                                             Bytes* failure) const {
   Texts texts;
   std::vector<JsonSpan> values;
   values.reserve(fields_.paths().size());
@@ -105,10 +127,12 @@ Bytes StateCondition::check(BytesView device, const StateSection& reported,
   const auto fix = fields_.reads_position() ? context.current_fix(reported.leaves()) : std::nullopt;
   DeviceScope scope{device, context, fix ? std::optional{fix->point} : std::nullopt, is_strict};
   scope.set_payload(whole);
-  if (scope.test(expression_, values).value_or(false)) return {};
-  if (const auto& fault = scope.fault()) return *fault;
-  return Bytes{expression_.text()} + " does not hold" + values_text(fields_.paths(), values) +
-         context_text(fields_, fix, context.tags_row);
+  const std::optional<bool> holds = scope.test(expression_, values);
+  if (holds == true || failure == nullptr) return holds;
+  *failure = scope.fault().value_or(Bytes{expression_.text()} + " does not hold" +
+                                    values_text(fields_.paths(), values) +
+                                    context_text(fields_, fix, context.tags_row));
+  return holds;
 }
 
 GuardReading StateCondition::check_values(const StateSection& reported, WallMillis now,
@@ -122,7 +146,8 @@ GuardReading StateCondition::check_values(const StateSection& reported, WallMill
     if (!at || read_state_field(reported.leaves(), path, texts).kind == JsonSpan::Kind::missing)
       return {path_text(path) + " is not reported"};
     const Bytes fault = freshness.check(*at, reported.is_unfit(path));
-    if (!fault.empty()) return {path_text(path) + fault};
+    if (!fault.empty())
+      return {path_text(path) + fault + explain_lag(freshness, reported, *at, context.reported_at)};
     oldest_at = std::min(*at, oldest_at.value_or(*at));
   }
   if (!fields_.reads_position()) return {{}, oldest_at};
@@ -130,7 +155,9 @@ GuardReading StateCondition::check_values(const StateSection& reported, WallMill
   if (!fix) return {"the position is not known: the device has no fix"};
   for (const StateLeaf* const leaf : {fix->latitude, fix->longitude}) {
     const Bytes fault = freshness.check(leaf->at, !leaf->is_fit);
-    if (!fault.empty()) return {"the position" + fault};
+    if (!fault.empty())
+      return {"the position" + fault +
+              explain_lag(freshness, reported, leaf->at, context.reported_at)};
     oldest_at = std::min(leaf->at, oldest_at.value_or(leaf->at));
   }
   return {{}, oldest_at};

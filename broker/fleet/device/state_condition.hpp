@@ -24,6 +24,12 @@ class StateCondition {
  public:
   static Result<StateCondition> parse(BytesView text);
 
+  // Returns nothing if the condition is unknown, as when it compares a value that is missing or of
+  // another type.
+  std::optional<bool> test(BytesView device, const StateSection& reported,
+                           const ConditionContext& context = {}) const {
+    return evaluate(device, reported, context, true, nullptr);
+  }
   // Returns why the condition does not hold, or an empty string if it does. See Scope::is_strict.
   Bytes check(BytesView device, const StateSection& reported, const ConditionContext& context = {},
               bool is_strict = false) const;
@@ -34,6 +40,11 @@ class StateCondition {
   const FieldList& fields() const { return fields_; }
 
  private:
+  // Sets `failure`, unless that is null or the condition holds.
+  std::optional<bool> evaluate(BytesView device, const StateSection& reported,
+                               const ConditionContext& context, bool is_strict,
+                               Bytes* failure) const;
+
   Expression expression_;
   FieldList fields_;
 };

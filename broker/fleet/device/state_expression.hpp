@@ -24,6 +24,7 @@ struct ConditionContext {
   const Bytes* tags_row = nullptr;
   const FixFilter* fixes = nullptr;
   WallMillis now = FixFilter::any_later_time;
+  WallMillis reported_at = 0;  // As DeviceState::last_report_at().
 
   std::optional<CurrentFix> current_fix(const StateLeaves& reported) const {
     return fixes != nullptr ? fixes->current(reported, now) : find_current_fix(reported);

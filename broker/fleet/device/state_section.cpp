@@ -308,6 +308,21 @@ void StateSection::distrust(BytesView path, WallMillis at) {
     leaf.is_fit = leaf.is_fit && leaf.at > at;
 }
 
+void StateSection::set_back(BytesView path, WallMillis at) {
+  const Range range = overlapping(path);
+  for (StateLeaf& leaf : std::span{leaves_}.subspan(range.first, range.last - range.first)) {
+    if (leaf.at <= at || is_in_future(leaf.at)) continue;
+    unfit_before_ = std::max(unfit_before_, std::exchange(leaf.at, at));
+    leaf.is_fit = false;
+  }
+}
+
+void StateSection::set_all_back(WallMillis at) {
+  set_back({}, at);
+  for (StateLeaf& removal : removals_) removal.at = std::min(removal.at, at);
+  forgotten_at_ = std::min(forgotten_at_, at);
+}
+
 const StateLeaf* StateSection::find(BytesView path) const {
   const auto found = std::ranges::lower_bound(
       leaves_, path, {}, [](const StateLeaf& leaf) { return BytesView{leaf.path}; });

@@ -113,6 +113,12 @@ class StateSection {
   bool note_object(BytesView path, WallMillis at);
   // Makes the values at, below or around the path unfit, unless they are newer.
   void distrust(BytesView path, WallMillis at);
+  // Gives the later values at, below or around the path the time `at`, so that a report of that
+  // time can replace them. They are unfit, as is any value that is measured before their former
+  // time.
+  void set_back(BytesView path, WallMillis at);
+  // The same for all values and removals.
+  void set_all_back(WallMillis at);
   bool has(BytesView path) const { return find(path) != nullptr; }
   // Returns true if a value at, below or around the path is newer than `at`.
   bool has_newer(BytesView path, WallMillis at) const;

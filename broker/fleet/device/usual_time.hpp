@@ -1,19 +1,15 @@
 // broker/fleet/device/usual_time.hpp
 //
-// Reads the time that a report states in a field with a usual name. Pure functions. Any thread.
+// Reads the usual time fields from values that are already flattened. Pure functions. Any thread.
 #pragma once
 
 #include <algorithm>
-#include <array>
 
 #include "broker/fleet/device/state_section.hpp"
 #include "broker/rules/unix_time.hpp"
+#include "broker/rules/usual_time.hpp"
 
 namespace naru::broker {
-
-// The fields that date a record if no rule does, in the order of preference.
-inline constexpr std::array<BytesView, 4> usual_time_names{"measured_at", "timestamp",
-                                                           "timestamp_iso", "ts"};
 
 // Returns 0 unless the field has a date. A smaller number is a counter or an uptime.
 inline WallMillis time_in_field(const StateLeaves& values, BytesView name, const LocalTime& local) {
@@ -35,6 +31,28 @@ inline WallMillis guess_time(const StateLeaves& values, const LocalTime& local) 
     if (time != 0) return time;
   }
   return 0;
+}
+
+// Returns the first plausible time among the usual fields, or 0. A value of a state is judged by
+// its own time, and a value of a report by the report's `arrival`. The result is after neither.
+inline WallMillis stated_time(const StateLeaves& values, WallMillis arrival) {
+  for (const BytesView name : usual_time_names) {
+    const auto leaf = std::ranges::find(values, Bytes{name} + '\0', &StateLeaf::path);
+    if (leaf == values.end() || leaf->value.empty()) continue;
+    const WallMillis near = leaf->at != 0 ? leaf->at : arrival;
+    const auto time = plausible_time({kind_of_json(leaf->value[0]), leaf->value},
+                                     {nullptr, static_cast<std::int64_t>(near)});
+    if (time) return Evidence::of_stated_time(*time, near).measured_at;
+  }
+  return 0;
+}
+
+// An update is dated by its arrival, whatever time it states. But a client library queues updates
+// while it is offline, and does not mark them, so an earlier time disproves that the update is
+// live.
+inline Evidence evidence_of_stated_update(const Evidence& of_request, WallMillis stated,
+                                          WallMillis now) {
+  return stated != 0 && stated + clock_tolerance < now ? Evidence{} : of_request;
 }
 
 }  // namespace naru::broker

@@ -162,7 +162,8 @@ TimedSample SampleReader::read_part(const Writer* writer, const storage::Message
     if (!report.has_time() || (sample.at != 0 && !rule.elements)) continue;
     WallMillis time = time_in_field(sample.values, "measured_at", scope.local_time());
     if (time == 0)
-      time = Evidence::of_stated_time(report.time_of(scope).value_or(0), part.stamp.received_at)
+      time = Evidence::of_stated_time(report.time_of(scope, decoded.json()).value_or(0),
+                                      part.stamp.received_at)
                  .measured_at;
     if (time != 0) sample.at = time;
   }

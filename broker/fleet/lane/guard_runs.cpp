@@ -13,7 +13,7 @@ ConditionContext context_of_state(const LaneContext& context, const DeviceRows& 
                                   const LaneState& lane, BytesView device,
                                   const DeviceState& state) {
   return {context.settings.fleet.zones.get(), rows.latest(lane, {DeviceRowKind::tags, device}),
-          &state.fixes};
+          &state.fixes, FixFilter::any_later_time, state.last_report_at()};
 }
 
 std::uint64_t GuardRuns::held_ms(const LaneState& lane, BytesView device, const DeviceState& state,

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/fleet/device/usual_time.hpp"
 #include "broker/fleet/lane/state_merge.hpp"
 #include "broker/mqtt/age_claim.hpp"
 #include "broker/rules/evidence.hpp"
@@ -140,6 +141,8 @@ void LaneDeviceStates::write_fixes(const Draft& draft, UnitDraft& unit) {
                  FixDoubtRow{fixes.doubt, fixes.late_half}.encode(), unit);
   if (fixes.last && (fixes.doubt || draft.state.position(context_.wall) == fixes.last))
     put_if_changed(draft, DeviceRowKind::last_fix, storage::encode_row(*fixes.last), unit);
+  else if (draft.has_forgotten_fix)
+    put_if_changed(draft, DeviceRowKind::last_fix, {}, unit);
 }
 
 void LaneDeviceStates::forget_fixes(const Draft& draft, UnitDraft& unit) {
@@ -308,7 +311,8 @@ void LaneDeviceStates::on_update(const hop::StreamAppend& append) {
   const BytesView request = *json;
   auto update = parse_state_update(request);
   if (!update) return reject(append, Verdict::of(update.error()));
-  update->evidence = evidence_of_request(append);
+  update->evidence = evidence_of_stated_update(
+      evidence_of_request(append), stated_time(update->reported, context_.wall), context_.wall);
   Draft draft = open(append.key);
   const storage::Stamp& stamp = append.message.message->view().stamp;
   const DeviceState::Position last =

@@ -78,6 +78,7 @@ class LaneDeviceStates {
     Bytes old_delta;
     bool is_unreadable = false;  // Set if the stored row cannot be decoded; check() then fails.
     std::optional<WatchDraft> watch{};  // Set by observe(), and stored by write().
+    bool has_forgotten_fix = false;     // Set when the stored last fix was dated by a later clock.
   };
 
   static Draft decode(LaneState& lane, BytesView device, const Bytes* row);

@@ -83,17 +83,33 @@ LaneTelemetry::OpenDocuments::iterator LaneTelemetry::open(BytesView device) {
   return added;
 }
 
+void LaneTelemetry::make_way(LaneDeviceStates::Draft& draft, const hop::StreamAppend& append,
+                             const Report& report) {
+  DeviceState& state = draft.state;
+  const storage::MessageView& message = append.message.message->view();
+  // A failover can reorder the messages of one connection.
+  const bool is_overtaken = message.sender == append.key &&
+                            message.stamp.epoch == state.newest.epoch &&
+                            message.stamp.publish < state.newest.publish;
+  if (is_overtaken) return;
+  const auto time = clocks_.make_way(append.key, report, message.stamp.received_at, state.reported);
+  if (!time || !state.fixes.last || state.fixes.last->at <= *time) return;
+  state.fixes = {};
+  draft.has_forgotten_fix = true;
+}
+
 std::optional<LaneDeviceStates::Verdict> LaneTelemetry::merge_samples(
     OpenDocument& document, const hop::StreamAppend& append, const Report& report) {
   DeviceState& state = document.draft.state;
   std::optional<WatchDraft>& watch = document.draft.watch;
   if (!watch && states_.alerts().is_enabled())
     watch = states_.alerts().load(document.draft.lane, append.key);
-  const WallMillis newest =
-      watch ? newest_time(state.reported.leaves(), context_.wall + clock_tolerance) : 0;
   std::optional<LaneDeviceStates::Draft> before;  // Kept only if the result can be refused.
   if (state.version == 0 || document.bytes + report.bytes > state_bytes_max)
     before.emplace(document.draft);
+  make_way(document.draft, append, report);
+  const WallMillis newest =
+      watch ? newest_time(state.reported.leaves(), context_.wall + clock_tolerance) : 0;
   const GuardRuns& runs = states_.runs();
   bool is_changed = false;
   std::optional<SampleNote> unobserved;

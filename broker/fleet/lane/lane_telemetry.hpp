@@ -16,13 +16,12 @@
 
 #include <boost/container/small_vector.hpp>
 #include <map>
+#include "broker/fleet/device/device_clocks.hpp"
 #include "broker/fleet/lane/lane_device_states.hpp"
 
 namespace naru::broker {
 
 class LaneStreams;
-struct Report;
-struct ReportHead;
 
 class LaneTelemetry {
  public:
@@ -66,12 +65,16 @@ class LaneTelemetry {
   std::optional<LaneDeviceStates::Verdict> merge_samples(OpenDocument& document,
                                                          const hop::StreamAppend& append,
                                                          const Report& report);
+  // See DeviceClocks.
+  void make_way(LaneDeviceStates::Draft& draft, const hop::StreamAppend& append,
+                const Report& report);
   void write(OpenDocuments::iterator document);
 
   LaneContext& context_;
   LaneStreams& streams_;
   LaneDeviceStates& states_;
   OpenDocuments open_;
+  DeviceClocks clocks_;
 };
 
 }  // namespace naru::broker
