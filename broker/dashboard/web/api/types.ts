@@ -116,6 +116,7 @@ export interface Client {
 export interface Guard {
   condition: string;
   max_age_s?: number;
+  any_age?: boolean;
   for_s?: number;
   wait?: boolean;
 }
@@ -194,6 +195,8 @@ export interface Campaign {
 
 export interface DryRun extends Campaign {
   preview?: string[];
+  /** The number of devices for which the condition is unknown. They are not selected. */
+  left_out?: number;
   /** Null if the ids could not be checked. */
   unknown_devices?: string[] | null;
   /** Absent for a list of ids. */

@@ -7,7 +7,7 @@ import { exactDuration } from "../ui/format";
 import { Field, WHOLE_NUMBER } from "../ui/forms";
 import { Lifetime } from "../ui/Lifetime";
 
-const NO_GUARD = { condition: "", max_age_s: "", for_s: "", wait: "" };
+const NO_GUARD = { condition: "", max_age_s: "", any_age: "", for_s: "", wait: "" };
 
 type Values = typeof NO_GUARD & Record<"name" | "payload" | "group" | "expires_s", string>;
 
@@ -26,17 +26,29 @@ function suggestedValues(model?: Command): Partial<Values> {
   const group = model?.group ? { group: model.group } : {};
   if (!model?.guard) return group;
   const { condition, max_age_s = "", for_s = "", wait } = model.guard;
-  const guard = { condition, max_age_s: `${max_age_s}`, for_s: `${for_s}`, wait: wait ? "on" : "" };
+  // Any age is never suggested: a guard that an earlier release has stored has it by default.
+  const guard = {
+    ...NO_GUARD,
+    condition,
+    max_age_s: `${max_age_s}`,
+    for_s: `${for_s}`,
+    wait: wait ? "on" : "",
+  };
   // A waiting guard needs its time. Other commands keep the short default.
   const expires_s = `${Math.max(1, Math.round((model.expires_at - model.created_at) / 1000))}`;
   return { ...group, ...guard, ...(wait && { expires_s }) };
 }
 
-function guardOf({ condition, max_age_s, for_s, wait }: Values): Guard | undefined {
+function acceptsAnyAge({ any_age, wait }: Values): boolean {
+  return any_age !== "" && wait === "";
+}
+
+function guardOf(values: Values): Guard | undefined {
+  const { condition, max_age_s, for_s, wait } = values;
   if (condition.trim() === "") return undefined;
   return {
     condition,
-    max_age_s: Number(max_age_s) || undefined,
+    ...(acceptsAnyAge(values) ? { any_age: true } : { max_age_s: Number(max_age_s) || undefined }),
     wait: wait ? true : undefined,
     for_s: (wait && Number(for_s)) || undefined,
   };
@@ -64,8 +76,8 @@ export function useCommandDraft(expires_s: string, models?: Map<string, Command>
       const next = { ...old, values: { ...old.values, ...change } };
       const isOfGuard = Object.keys(change).some((key) => key in NO_GUARD);
       if (!isOfGuard) return { ...next, typed: { ...old.typed, ...change } };
-      const { condition, max_age_s, for_s, wait } = next.values;
-      const guard = condition.trim() ? { condition, max_age_s, for_s, wait } : undefined;
+      const { condition, max_age_s, any_age, for_s, wait } = next.values;
+      const guard = condition.trim() ? { condition, max_age_s, any_age, for_s, wait } : undefined;
       return { ...next, typedGuard: guard, lastGuard: guard };
     });
   const rename = (name: string) =>
@@ -95,6 +107,7 @@ export function CommandFields({ draft }: { draft: CommandDraft }): VNode {
       draft.edit({ [name]: (event.currentTarget as HTMLInputElement).value }),
   });
   const waits = values.wait !== "";
+  const isAnyAge = acceptsAnyAge(values);
   return (
     <>
       <div class="inline-fields">
@@ -126,12 +139,19 @@ export function CommandFields({ draft }: { draft: CommandDraft }): VNode {
       </div>
       {values.condition.trim() !== "" && (
         <div class="inline-fields">
+          <Field label="Age of values">
+            <select {...bind("any_age")} disabled={waits} value={isAnyAge ? "on" : ""}>
+              <option value="">Limited</option>
+              <option value="on">Any age</option>
+            </select>
+          </Field>
           <Field label="Maximum age (s)">
             <input
               {...WHOLE_NUMBER}
-              required={waits}
-              placeholder="any age"
+              disabled={isAnyAge}
+              placeholder={isAnyAge ? "no limit" : "60"}
               {...bind("max_age_s")}
+              value={isAnyAge ? "" : values.max_age_s}
             />
           </Field>
           <Field label="If it does not hold">
@@ -160,7 +180,9 @@ export function GuardText({ guard }: { guard: Guard }): VNode {
     <>
       <code>{guard.condition}</code>
       {guard.for_s ? ` for ${exactDuration(guard.for_s)}` : ""}
-      {guard.max_age_s ? `, on values at most ${exactDuration(guard.max_age_s)} old` : ""}
+      {guard.max_age_s
+        ? `, on values at most ${exactDuration(guard.max_age_s)} old`
+        : ", on values of any age"}
       {guard.wait ? "; waits until it holds" : ""}
     </>
   );

@@ -55,6 +55,11 @@ function warningsOf({ warnings = [], unknown_devices: unknown = [] }: DryRun): s
   return [...warnings, `No device is known for ${count(unknown.length, "id")}: ${ids}`];
 }
 
+function leftOutText({ left_out }: DryRun): string {
+  if (!left_out) return "";
+  return `The condition is unknown for ${count(left_out, "device")}, which the campaign leaves out. To select a device that lacks a value, add "or FIELD is null".`;
+}
+
 function ReviewDialog({ dryRun, start, onClose }: Review & { onClose: () => void }) {
   const { devices, preview = [] } = dryRun;
   const warnings = warningsOf(dryRun);
@@ -79,6 +84,7 @@ function ReviewDialog({ dryRun, start, onClose }: Review & { onClose: () => void
           The command <code>{dryRun.command.name}</code> goes to <code>{selectionOf(dryRun)}</code>,
           online or not. A command that a device has received cannot be taken back.
         </p>
+        {leftOutText(dryRun) && <Note tone="plain">{leftOutText(dryRun)}</Note>}
         {preview.length > 0 && (
           <p class="detail">
             {preview.map((id, index) => (
@@ -163,8 +169,8 @@ function NewCampaign() {
     const dryRun = requireComplete(await post({ dry_run: true }));
     dryRun.warnings = await suggestTags(dryRun.warnings);
     if (dryRun.devices === 0) {
-      const reasons = dryRun.warnings.map(sentence);
-      throw new Error(["No known device matches this selection.", ...reasons].join(" "));
+      const reasons = [...dryRun.warnings.map(sentence), leftOutText(dryRun)];
+      throw new Error(["No known device matches this selection.", ...reasons].join(" ").trim());
     }
     if (plan.start_at && plan.start_at + START_TOLERANCE_MS < dryRun.created_at) {
       throw new Error(`The start ${moment(plan.start_at)} is in the past. To start now, clear it.`);

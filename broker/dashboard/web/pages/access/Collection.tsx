@@ -1,11 +1,41 @@
 // One of the paged lists of the Access page, with a button to add an entry and one to remove each.
 import type { ComponentChildren, VNode } from "preact";
+import { useState } from "preact/hooks";
 import { call, path } from "../../api/client";
 import { useGet } from "../../api/hooks";
-import { ConfirmButton, usePager } from "../../ui/forms";
+import { Check, ConfirmButton, usePager } from "../../ui/forms";
 import { Card, Empty, Table, When } from "../../ui/parts";
 
 type Entry = { name: string; problem?: string };
+
+interface Removal<T> {
+  verb: string;
+  effect: string;
+  /** Returns a checkbox for the dialog, which sets a parameter of the request. */
+  option?: (entry: T) => { label: string; parameter: string } | undefined;
+  onDone?: (answer: unknown) => void;
+}
+
+function RemoveButton<T extends Entry>(
+  props: Removal<T> & { list: string; entry: T; reload: () => void },
+) {
+  const { entry, verb } = props;
+  const [isChosen, setChosen] = useState(false);
+  const option = props.option?.(entry);
+  const query = option && isChosen ? { [option.parameter]: true } : {};
+  const remove = () =>
+    call("DELETE", path([props.list, entry.name], query))
+      .then(props.onDone)
+      .then(props.reload);
+  return (
+    <ConfirmButton title={`${verb} ${entry.name}?`} verb={verb} isDestructive work={remove}>
+      <div class="stack">
+        <p>{props.effect}</p>
+        {option && <Check label={option.label} on={isChosen} set={setChosen} />}
+      </div>
+    </ConfirmButton>
+  );
+}
 
 export function Collection<T extends Entry>(props: {
   title: string;
@@ -16,15 +46,11 @@ export function Collection<T extends Entry>(props: {
   cells: (entry: T) => ComponentChildren[];
   /** Returns the button that adds an entry, or with an entry the one that changes it. */
   editor: (onSaved: () => void, entry?: T) => ComponentChildren;
-  removal: { verb: string; effect: string; onDone?: (answer: unknown) => void };
+  removal: Removal<T>;
 }): VNode {
   const { name, removal } = props;
   const pager = usePager(name);
   const page = useGet<Record<string, unknown>>(path(name, { limit: 50, after: pager.after }), 5000);
-  const remove = (entry: T) =>
-    call("DELETE", path([name, entry.name]))
-      .then(removal.onDone)
-      .then(page.reload);
   const row = (entry: T) => (
     <tr key={entry.name}>
       <td>
@@ -38,14 +64,7 @@ export function Collection<T extends Entry>(props: {
       ))}
       <td class="number">
         {props.editor(page.reload, entry)}{" "}
-        <ConfirmButton
-          title={`${removal.verb} ${entry.name}?`}
-          verb={removal.verb}
-          isDestructive
-          work={() => remove(entry)}
-        >
-          {removal.effect}
-        </ConfirmButton>
+        <RemoveButton {...removal} list={name} entry={entry} reload={page.reload} />
       </td>
     </tr>
   );

@@ -22,6 +22,7 @@ type NewToken = Token & { token: string; aws_secret_access_key?: string };
 type Revoked = {
   id: string;
   name: string;
+  cancelled?: { commands: number; campaigns: number; left: number; paused_rollouts?: number };
   open_commands?: number | null;
   open_campaigns?: number | null;
 };
@@ -67,6 +68,21 @@ function limitsOf({ devices, commands, groups, from, to, aws_access_key_id }: To
     .join("; ");
 }
 
+function Cancelled({ name, cancelled }: Revoked) {
+  if (!cancelled) return null;
+  const { commands, campaigns, left, paused_rollouts = 0 } = cancelled;
+  return (
+    <Note tone={left > 0 ? "warn" : "good"}>
+      Revoked <bdi>{name}</bdi>. Cancelled {count(commands, "command")} and{" "}
+      {count(campaigns, "campaign")}.
+      {paused_rollouts > 0 && ` Paused ${count(paused_rollouts, "rollout")}.`}
+      {left > 0 && ` ChirpStack's queue still has ${count(left, "command")}.`}
+    </Note>
+  );
+}
+
+const KEEP = { label: "Keep its commands, campaigns and rollouts", parameter: "keep_commands" };
+
 function LeftOpen({ id, name, open_commands = 0, open_campaigns = 0 }: Revoked) {
   if (open_commands === 0 && open_campaigns === 0) return null;
   const some = (size: number | null, noun: string) =>
@@ -101,6 +117,7 @@ export function Tokens(): VNode {
           )}
         </Note>
       )}
+      {revoked && <Cancelled {...revoked} />}
       {revoked && <LeftOpen {...revoked} />}
       <Collection<Token>
         title="API tokens"
@@ -124,7 +141,9 @@ export function Tokens(): VNode {
         }
         removal={{
           verb: "Revoke",
-          effect: "Every program and browser that uses this token loses its access at once.",
+          effect:
+            "Every program and browser that uses this token loses its access at once. Its open commands and campaigns are cancelled, and its rollouts are paused.",
+          option: (token) => (token.role === "viewer" || token.commands?.length ? undefined : KEEP),
           onDone: (answer) => setRevoked(answer as Revoked),
         }}
       />
