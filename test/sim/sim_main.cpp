@@ -113,6 +113,11 @@ const std::vector<FleetPlant> fleet_plants{
      "cluster bad-firmware restore wrong-clock"},
     {"skip_stages", skip_stages, "rollouts bad-firmware", "cluster restore wrong-clock"},
     {"ignore_late_reply", ignore_late_reply, "commands"},
+    {"hide_late_result", hide_late_result, "commands"},
+    {"command_unheard_device", command_unheard_device, "commands refusals garages",
+     "cluster gateway bridge"},
+    {"forget_refusals", forget_refusals, "commands guards refusals",
+     "cluster gateway bridge garages"},
     {"reuse_lost_offsets", reuse_lost_offsets, "restore"},
     {"trust_slow_clock", trust_slow_clock, "wrong-clock", "cluster commands"},
 };

@@ -83,7 +83,9 @@ void Car::send(std::size_t serial) {
   constexpr std::uint64_t road_metres = 100'000;  // The car turns around at its ends.
   const std::uint64_t lap = odometer % (2 * road_metres);
   const auto north = static_cast<double>(std::min(lap, 2 * road_metres - lap));
-  Bytes payload = R"({"serial":)" + std::to_string(serial) + R"(,"measured_at":)" +
+  const char* const time_field =
+      world_.has("untimed-cars") ? R"(,"gps_measured_at":)" : R"(,"measured_at":)";
+  Bytes payload = R"({"serial":)" + std::to_string(serial) + time_field +
                   std::to_string(report.measured_at) + R"(,"speed":)" +
                   std::to_string(report.speed) + R"(,"odometer":)" + std::to_string(odometer) +
                   R"(,"lat":)" + std::to_string(37 + north * degrees_per_metre) + R"(,"lon":127})";

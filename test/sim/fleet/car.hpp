@@ -5,6 +5,7 @@
 //
 //   {"serial":17,"measured_at":1700000000000,"speed":50,"odometer":1200,"lat":37.5,"lon":127.0}
 //
+// With `untimed-cars`, the time is in `gps_measured_at`, a name that the broker does not know.
 // It reports at once when it starts or stops. Reports wait in its client while it has no network.
 #pragma once
 

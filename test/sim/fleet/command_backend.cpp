@@ -6,9 +6,6 @@
 namespace naru::test {
 namespace {
 
-// A leader that has been cut off answers from its old state: cluster-reference.md, "Failover".
-constexpr WallMillis stale_read_time = 5'000;
-
 // The pause grows quickly, so that an outage of hours takes few requests.
 WallMillis longer_pause(WallMillis pause) { return std::min(pause * 8, 6 * hour_ms); }
 
@@ -27,7 +24,11 @@ Bytes request_body_of(const SentCommand& command) {
   if (!command.guard) return body.finish();
   broker::JsonObjectWriter guard;
   guard.text("condition", command.guard->wants_stop ? "speed = 0" : "speed > 0");
-  if (command.guard->max_age_s != 0) guard.number("max_age_s", command.guard->max_age_s);
+  if (command.guard->max_age_s == 0) {
+    guard.raw("any_age", "true");
+  } else if (command.guard->names_age) {
+    guard.number("max_age_s", command.guard->max_age_s);
+  }
   if (command.guard->waits) guard.raw("wait", "true");
   if (command.guard->for_s != 0) guard.number("for_s", command.guard->for_s);
   body.raw("guard", guard.finish());
@@ -122,9 +123,8 @@ void CommandBackend::read(SentCommand& command, WallMillis pause) {
   const auto done = [this, &command, pause, plan = command.reads,
                      asked_at = world_.wall()](const Reply& reply) {
     if (plan != command.reads) return;
-    const bool may_be_stale =
-        world_.is_cluster() && book_.stalled_at() + stale_read_time > asked_at;
-    if (!is_unanswered(reply) && !may_be_stale && take_answer(command, reply, asked_at)) {
+    if (!is_unanswered(reply) && !book_.may_be_stale(asked_at) &&
+        take_answer(command, reply, asked_at)) {
       command.settled_at = world_.wall();
     } else {
       plan_read(command, std::min(pause * 30, day_ms));
@@ -143,6 +143,8 @@ bool CommandBackend::take_answer(SentCommand& command, const Reply& reply, WallM
       entry->state == CommandState::rejected)
     world_.count("guarded commands refused");
   if (entry->late_state) world_.count("replies after a withdrawal");
+  if (is_settled && command.replied_at != no_event && entry->has_own_result)
+    check_event(book_, command);
   command.ending = entry->state;
   command.ended_at = std::min(command.ended_at, world_.wall());
   return is_settled;

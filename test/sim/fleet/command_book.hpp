@@ -22,9 +22,10 @@ struct TimeSpan {
 };
 
 struct SpeedGuard {
-  bool wants_stop = true;  // `speed = 0`, or else `speed > 0`.
-  std::uint64_t max_age_s = 0, for_s = 0;
+  bool wants_stop = true;                   // `speed = 0`, or else `speed > 0`.
+  std::uint64_t max_age_s = 60, for_s = 0;  // An age of 0 asks for `any_age`.
   bool waits = false;
+  bool names_age = true;  // Otherwise the request relies on the default.
 
   bool accepts(std::uint32_t speed) const { return (speed == 0) == wants_stop; }
 };
@@ -38,6 +39,7 @@ struct CommandTarget {
   // The broker has seen its present connection or attachment begin at this time or later.
   WallMillis connected_at = 0;
   WallMillis unreachable_at = 0;           // When it last had no connection to the broker.
+  WallMillis withheld_since = no_event;    // A full disk has kept its MQTT 3.1.1 reports waiting.
   std::vector<TimeSpan> start_requests{};  // Each `start-next` for jobs, up to its PUBACK.
 };
 
@@ -86,6 +88,10 @@ class CommandBook {
   // other fault of a machine was last in force.
   WallMillis stalled_at() const { return stalls_.empty() ? 0 : stalls_.back().to; }
   WallMillis troubled_at() const { return troubled_at_; }
+  // A leader that has been cut off answers from its old state: cluster-reference.md, "Failover".
+  bool may_be_stale(WallMillis asked_at) const {
+    return world.is_cluster() && stalled_at() + 5'000 > asked_at;
+  }
   // Returns how far the broker's clock is behind now.
   WallMillis clock_lag() const;
   // Returns true if a restore has undone a part of this time.

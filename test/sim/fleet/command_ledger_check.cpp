@@ -1,10 +1,11 @@
 // test/sim/fleet/command_ledger_check.cpp
 //
-// Whether the ledger agrees with what the backend asked and the device did.
+// Whether the ledger and the events agree with what the backend asked and the device did.
 #include <nlohmann/json.hpp>
 
 #include "broker/net/http/json_text.hpp"
 #include "test/sim/fleet/command_checks.hpp"
+#include "test/sim/fleet/stream_reading.hpp"
 
 namespace naru::test {
 namespace {
@@ -80,7 +81,8 @@ bool has_lasting_reply(const CommandBook& book, const SentCommand& command) {
   // A full queue on the Pi drops replies as it drops reports: limits.md.
   if (book.world.has("pi-queue-limit")) return false;
   // What the centre rejects becomes a dead letter on the Pi: pi-in-a-car.md, "Reports".
-  return !book.is_undone({command.receipts.front(), no_event}) && !book.world.has("full-disks");
+  return !book.is_undone({command.receipts.front(), no_event}) && !book.world.has("full-disks") &&
+         !book.world.has("refusals");
 }
 
 void check_gone(const CommandBook& book, const SentCommand& command) {
@@ -107,8 +109,10 @@ std::optional<LedgerEntry> LedgerEntry::parse(BytesView body) {
   entry.expires_at = json->at("expires_at").get<WallMillis>();
   if (const broker::Json& result = json->at("result"); result.is_object()) {
     entry.has_reason = result.contains("reason");
-    entry.has_own_result = result.value("of", "") == json->value("id", "");
     if (result.contains("reported_at")) entry.late_state = state_in(result);
+    const broker::Json replied = entry.late_state ? result.value("result", result) : result;
+    entry.has_own_result = replied.value("of", "") == json->value("id", "");
+    entry.has_other_result = replied.contains("of") && !entry.has_own_result;
   }
   return entry;
 }
@@ -124,6 +128,7 @@ bool check_ledger(const CommandBook& book, const SentCommand& command,
     if (!has_cause(book, command, *entry, state))
       fail("nothing has caused its state " + std::string{name(state)});
   }
+  if (entry->has_other_result) fail("the answer to another command has decided it");
   if (command.ended_at < asked_at) {
     // Only a device's reply can follow a final state.
     const bool is_kept =
@@ -144,6 +149,30 @@ bool check_ledger(const CommandBook& book, const SentCommand& command,
          book.world.time_text(command.replied_at));
   }
   return false;
+}
+
+void check_event(const CommandBook& book, const SentCommand& command) {
+  read_stream(book.world, "commands", [&book, &command](const StreamReading& reading) {
+    World& world = book.world;
+    const TimeSpan time{command.receipts.front(), world.wall()};
+    const bool may_have_expired = time.from + day_ms < time.to;
+    if (!reading.is_complete || book.may_be_stale(reading.asked_at) || may_have_expired ||
+        book.is_undone(time) || book.may_be_erased(command))
+      return;
+    const Bytes reply{broker::name(command.replies.back())};
+    const auto tells_reply = [&](const ReadRecord& record) {
+      if (record.key != command.target.id) return false;
+      const auto event = nlohmann::json::parse(record.payload);
+      const auto result = event.value("result", nlohmann::json{});
+      if (event.at("id") != command.id || !result.is_object()) return false;
+      const nlohmann::json& told = result.contains("reported_at") ? result : event;
+      return told.at("state") == reply && told.contains("result") &&
+             told.at("result").contains("of");
+    };
+    world.count("events of replies checked");
+    if (std::ranges::none_of(reading.records, tells_reply))
+      world.fail(command.name() + " has no event for the reply " + reply);
+  });
 }
 
 }  // namespace naru::test

@@ -11,13 +11,13 @@ constexpr WallMillis first_arrival_max = 30'000;
 constexpr WallMillis live_report_age_max = 1'000;  // gateways.md, "Reports that have waited".
 
 // Returns the latest time that the broker can give to a report that is fit for guards, or 0.
-// Without `time` in the rule, that is the report's arrival: command-reference.md, "Unfit values".
+// Without its own time, that is the report's arrival: command-reference.md, "Unfit values".
 WallMillis latest_time_of(const CommandBook& book, const CommandTarget& target,
                           const Report& report) {
   const World& world = book.world;
   if (report.attempts == 0) return 0;
   // Ages go by the broker's clock (clocks.md), so a slow one makes a report look newer.
-  if (world.has("measured-time")) return report.measured_at + book.clock_lag();
+  if (world.uses_report_time()) return report.measured_at + book.clock_lag();
   if (target.route == CommandTarget::Route::gateway &&
       report.first_sent_at >= report.measured_at + live_report_age_max)
     return 0;
@@ -45,9 +45,6 @@ std::string find_guard_fault(const CommandBook& book, const SentCommand& command
       // A guard sees every acknowledged report (cluster-reference.md), and a refused one makes the
       // older values unfit (overload.md). A Pi uploads its backlog first (pi-in-a-car.md).
       if (report.answered_at == 0 || report.answered_at >= since) continue;
-      // A disk without any space cannot store that, so a restart forgets it (overload.md).
-      if (report.answer == Report::Answer::refused && report.answered_at < book.started_at)
-        continue;
       return fault + " after report " + std::to_string(serial);
     }
     const WallMillis time = latest_time_of(book, target, report);
@@ -101,6 +98,8 @@ void check_receipt(const CommandBook& book, const SentCommand& command) {
   if (last_delivery_of(book, command) < since)
     fail("although it expired at " + world.time_text(command.expires_by));
   if (is_held_by_restore(book, command, since)) fail("although nobody released it after a restore");
+  if (command.receipts.empty() && target.withheld_since < since)
+    fail("although its reply would wait behind reports that are withheld");
   if (target.route == Route::mapping && !command.receipts.empty() &&
       !book.is_undone({command.receipts.back(), world.wall()}))
     fail("a second time through a mapping");

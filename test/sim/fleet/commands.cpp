@@ -1,8 +1,8 @@
 // test/sim/fleet/commands.cpp
 //
-// The features `commands`, `guards`, `jobs` and `mapping`. This part decides which commands are
+// The feature `commands` and its options. This part decides which commands are
 // sent and when. It aims them at the moments at which a car starts, stops, or returns from a
-// garage.
+// garage. With `refusals`, it aims full disks at those moments too.
 #include "test/sim/fleet/command_backend.hpp"
 #include "test/sim/fleet/firmware.hpp"
 #include "test/sim/fleet/held_commands.hpp"
@@ -17,6 +17,7 @@ class FleetCommands final : public Part {
       : world_(world),
         rng_(world.rng_for("commands")),
         has_guards_(world.chooses("guards", 0.8)),
+        has_refusals_(!world.is_cluster() && world.chooses("refusals", 0.3)),
         book_(world),
         backend_(book_),
         operator_(book_) {
@@ -88,8 +89,11 @@ class FleetCommands final : public Part {
     const Car& car = watched.car;
     const WallMillis now = world_.wall(), change = car.next_change();
     if (world_.is_calm()) return;
-    if (std::exchange(watched.next_change, change) != change && rng_.chance(0.5))
-      plan(watched.target, rng_.chance(0.5) ? change - some_delay() : change + some_delay());
+    if (std::exchange(watched.next_change, change) != change) {
+      if (rng_.chance(0.5))
+        plan(watched.target, rng_.chance(0.5) ? change - some_delay() : change + some_delay());
+      if (has_refusals_ && !car.is_driving() && rng_.chance(0.3)) plan_refusal(watched, change);
+    }
     const bool is_reachable = car.client->is_connected() && !car.is_in_garage();
     if (std::exchange(watched.is_reachable, is_reachable) != is_reachable && rng_.chance(0.15))
       plan(watched.target, now + some_delay());
@@ -98,10 +102,27 @@ class FleetCommands final : public Part {
       plan(watched.target, now + some_delay());
   }
 
+  // The disk is full when the car starts, or until it has left its garage. One command is sent
+  // before that, and one after the disk has room again or the node has restarted.
+  void plan_refusal(WatchedCar& watched, WallMillis start) {
+    Server& server = *world_.servers().front();
+    const WallMillis end = start + rng_.below(watched.car.is_in_garage() ? 150'000 : 10'000);
+    plan(watched.target, start - 5'000);
+    book_.at(start - 3'000, [this, &server] {
+      if (!world_.is_calm() && server.is_running()) server.fill_disk();
+    });
+    book_.at(end, [this, &server] {
+      if (server.is_disk_full() && rng_.chance(0.5)) server.stop(Server::Stop::crash, Millis{100});
+      server.make_room();
+    });
+    plan(watched.target, end + 3'000);
+  }
+
   void plan_regularly(CommandTarget& target) {
     book_.after(rng_.below(4 * day_ms), [this, &target] {
       if (world_.is_calm()) return;
       plan(target, world_.wall());
+      if (rng_.chance(0.5)) plan(target, world_.wall() + rng_.below(10'000));
       plan_regularly(target);
     });
   }
@@ -131,15 +152,19 @@ class FleetCommands final : public Part {
     if (guard.waits && rng_.chance(0.4)) {
       guard.max_age_s = guard.wants_stop ? 86'400 : 150;
       guard.for_s = 1 + rng_.below(guard.max_age_s);
-    } else if (guard.waits || rng_.chance(0.9)) {
-      guard.max_age_s = one_of<std::uint64_t>({2, 10, 60, 600, 86'400});
+    } else if (rng_.chance(0.3)) {
+      guard.names_age = false;
+    } else if (!guard.waits && rng_.chance(0.2)) {
+      guard.max_age_s = 0;
+    } else {
+      guard.max_age_s = one_of<std::uint64_t>({2, 10, 600, 86'400});
     }
     return guard;
   }
 
   World& world_;
   Rng rng_;
-  const bool has_guards_;
+  const bool has_guards_, has_refusals_;
   CommandBook book_;
   CommandBackend backend_;
   HoldOperator operator_;

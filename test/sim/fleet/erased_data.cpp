@@ -53,7 +53,8 @@ class ReportSearch {
 ErasedData::ErasedData(const World& world, WallMillis its_asked_at)
     : erasure(world.events.erasures.back()),
       asked_at(its_asked_at),
-      seen_sends(world.events.bridge_sends.size()) {
+      seen_sends(world.events.bridge_sends.size()),
+      has_report_times(!world.has("untimed-cars")) {
   const DataEvents& events = world.events;
   const broker::StreamConfig& stream = *std::ranges::find(
       world.servers().front()->streams, telemetry_stream, &broker::StreamConfig::name);
@@ -65,14 +66,14 @@ ErasedData::ErasedData(const World& world, WallMillis its_asked_at)
         events.stored_by(car, serial) < asked_at - (report.attempts == 1 ? 0 : flight_time_max);
     may_have_late_upload = may_have_late_upload || !is_settled;
     const bool is_covered =
-        report.measured_at >= erasure.from ||
+        (report.measured_at >= erasure.from && has_report_times) ||
         (report.first_sent_at >= erasure.from && report.answered_at <= erasure.to);
     if (is_settled && is_covered) serials.insert(serial);
     serials_end = serial + 1;
     const bool may_have_expired =
         stream.retention_bytes != 0 ||
         report.first_sent_at + static_cast<WallMillis>(stream.retention.count()) <= world.wall();
-    if (!world.has("measured-time") && report.answered_at > erasure.to && may_have_expired)
+    if (!world.uses_report_time() && report.answered_at > erasure.to && may_have_expired)
       undatable.insert(serial);
   }
 }
@@ -95,7 +96,8 @@ bool ErasedData::is_in_force(const World& world) const {
 bool ErasedData::covers(const ReadRecord& record) const {
   if (record.car != erasure.car || record.received_at + flight_time_max >= asked_at) return false;
   const WallMillis measured_at = record.car->reports()[record.serial].measured_at;
-  return overlaps(record.received_at, record.received_at) || overlaps(measured_at, measured_at);
+  return overlaps(record.received_at, record.received_at) ||
+         (has_report_times && overlaps(measured_at, measured_at));
 }
 
 std::string find_on_disk(const Server& server, const ErasedData& erased) {

@@ -34,6 +34,7 @@ struct ErasedData {
   std::set<std::size_t> serials;  // Of the reports that nothing may return any more.
   std::size_t serials_end = 0;    // Later reports were measured after the range or the erasure.
   std::size_t seen_sends = 0;     // Of DataEvents::bridge_sends.
+  bool has_report_times = true;   // Otherwise a range covers a record only by its receipt.
   // Of late reports whose values are dated by their receipt, and whose records can have expired.
   std::set<std::size_t> undatable;
   // Set if a report from the range, or from before it, can have arrived after the erasure. The

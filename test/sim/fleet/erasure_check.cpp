@@ -117,7 +117,7 @@ void ErasureCheck::read_reports(const ErasedData& erased) {
 }
 
 // The state is empty, so an erasure or a restore must have covered the car's newest report. Without
-// the rule's `time`, one that can have arrived with it is enough; see erasure-reference.md.
+// the reports' own time, one that can have arrived with it is enough; see erasure-reference.md.
 void ErasureCheck::check_state_is_kept(const Car& car, WallMillis asked_at) {
   const DataEvents& events = world_.events;
   if (!events.restores.empty()) return;
@@ -126,7 +126,7 @@ void ErasureCheck::check_state_is_kept(const Car& car, WallMillis asked_at) {
     const Report report = events.at_broker(car, serial);
     if (report.attempts == 0) continue;
     const WallMillis stored_by = events.stored_by(car, serial);
-    if (newest && (world_.has("measured-time") || stored_by < car.reports()[*newest].first_sent_at))
+    if (newest && (world_.uses_report_time() || stored_by < car.reports()[*newest].first_sent_at))
       break;
     if (events.may_be_erased(car, serial, stored_by)) return;
     if (!newest && report.answer == Report::Answer::acknowledged && stored_by < asked_at)

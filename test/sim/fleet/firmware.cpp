@@ -5,6 +5,20 @@
 #include "test/sim/fleet/command_checks.hpp"
 
 namespace naru::test {
+namespace {
+
+// Of a car that is not connected, the broker can know that only once it has noticed its full disk.
+bool are_reports_withheld(const World& world, const Car& car) {
+  const MqttClient& client = *car.client;
+  const Server& server = *world.servers().front();
+  if (world.is_cluster() || !server.is_disk_full() || client.options.broker != nullptr ||
+      client.options.version != mqtt::Version::v3_1_1 || car.reports().empty())
+    return false;
+  return car.reports().back().answer == Report::Answer::none &&
+         (client.is_connected() || !server.node()->shard(0).lanes().context().room.streams);
+}
+
+}  // namespace
 
 Firmware::Firmware(CommandBook& book, CommandTarget& target, MqttClient& client)
     : book_(book),
@@ -18,6 +32,9 @@ void Firmware::step() {
   if (client_.server() == nullptr) target_.connected_at = now;
   // The broker dates a connection by its own clock: clocks.md.
   target_.connected_at = std::min(target_.connected_at, now - book_.clock_lag());
+  const bool is_withheld =
+      target_.car != nullptr && are_reports_withheld(book_.world, *target_.car);
+  target_.withheld_since = is_withheld ? std::min(target_.withheld_since, now) : no_event;
 }
 
 SentCommand* Firmware::receive(BytesView id) {
@@ -51,10 +68,15 @@ void Firmware::run(SentCommand& command) {
   if (rng_.chance(0.3)) reply(command, accepted);
   if (rng_.chance(0.5)) reply(command, running);
   if (rng_.chance(0.2)) return;
+  reply_at(book_.world.wall() + rng_.below(rng_.chance(0.7) ? 20'000 : 2 * day_ms), command,
+           outcome);
+}
+
+void Firmware::reply_at(WallMillis time, SentCommand& command, CommandState state) {
   ++work_;
-  book_.after(rng_.below(rng_.chance(0.7) ? 20'000 : 2 * day_ms), [this, &command, outcome] {
+  book_.at(time, [this, &command, state] {
     --work_;
-    reply(command, outcome);
+    reply(command, state);
   });
 }
 

@@ -27,6 +27,7 @@ class Firmware {
   SentCommand* receive(BytesView id);
   // Starts the command, or repeats its last reply.
   void run(SentCommand& command);
+  void reply_at(WallMillis time, SentCommand& command, CommandState state);
   // Returns the id if the topic is one of this device's commands in the device protocol.
   std::optional<BytesView> command_in(BytesView topic) const;
   // Returns nothing if the protocol cannot report this state.

@@ -2,6 +2,9 @@
 //
 // A lamp behind a program such as Zigbee2MQTT, and the check of its presence: mappings.md, "Devices
 // behind another program". The lamp drops off its radio network now and then.
+//
+// With `late-answers`, the lamp stalls and then answers in order, and the mapping cannot see which
+// command an answer is for. Around a fault it can, since answers are then lost.
 #include <nlohmann/json.hpp>
 
 #include "broker/fleet/mapping/mapping.hpp"
@@ -13,15 +16,19 @@ namespace {
 
 // The guide says "about a second". The broker asks the program's lane once in each second.
 constexpr WallMillis presence_delay_max = 4'000;
+constexpr WallMillis lamp_stall_max = 20'000;
+constexpr WallMillis owed_answer_time = 3 * minute_ms;  // The broker waits for two.
 
 class MappedFirmware final : public Firmware {
  public:
   MappedFirmware(CommandBook& book, CommandTarget& target, MqttClient& client)
-      : Firmware(book, target, client), topic_("zigbee/" + target.id) {
+      : Firmware(book, target, client),
+        topic_("zigbee/" + target.id),
+        stalls_(book.world.chooses("late-answers", 0.6)) {
     client.options.filters.push_back(topic_ + "/set");
     client.on_message.emplace_back([this](const mqtt::Publish& message) {
       if (SentCommand* const command = is_online_ ? receive(message.payload) : nullptr)
-        run(*command);
+        stalls_ ? answer_in_order(*command) : run(*command);
     });
     client.on_connected.emplace_back([this](bool /*has_session*/) { plan_look(); });
     book_.after(0, [this] { change(); });
@@ -35,6 +42,19 @@ class MappedFirmware final : public Firmware {
   }
 
  private:
+  void answer_in_order(SentCommand& command) {
+    const WallMillis now = book_.world.wall();
+    if (now < answers_at_) {
+      book_.world.count("mapped commands behind a late answer");
+    } else {
+      answers_at_ = now + (rng_.chance(0.5) ? rng_.below(lamp_stall_max) : 0);
+      for (WallMillis time = now; time < answers_at_; time += 1'000) book_.at(time, [] {});
+    }
+    if (command.receipts.size() > 1) return;
+    reply_at(answers_at_, command,
+             rng_.chance(0.7) ? CommandState::succeeded : CommandState::failed);
+  }
+
   void change() {
     World& world = book_.world;
     if (world.is_calm() && is_online_) return;
@@ -81,11 +101,17 @@ class MappedFirmware final : public Firmware {
   std::optional<MqttClient::Outgoing> make_reply(const SentCommand& command,
                                                  CommandState state) const override {
     if (state != CommandState::succeeded && state != CommandState::failed) return std::nullopt;
-    return MqttClient::Outgoing{topic_, R"({"of":")" + command.id + R"(","outcome":")" +
-                                            Bytes{broker::name(state)} + "\"}"};
+    const WallMillis fault_at = std::max(target_.unreachable_at, book_.troubled_at());
+    const bool hides_id = stalls_ && fault_at + owed_answer_time < command.receipts.front();
+    const broker::Json answer{{"of", command.id},  // Only for the checkers.
+                              {"id", hides_id ? "any" : command.id},
+                              {"outcome", broker::name(state)}};
+    return MqttClient::Outgoing{topic_, answer.dump()};
   }
 
   const Bytes topic_;
+  const bool stalls_;
+  WallMillis answers_at_ = 0;  // The end of the last stall.
   bool is_online_ = false;
   std::uint64_t changes_ = 0;
   WallMillis announced_at_ = no_event;  // The PUBACK of the message about the last change.
@@ -103,8 +129,9 @@ std::unique_ptr<Firmware> make_mapped_firmware(CommandBook& book) {
       .topic = "zigbee/${device}/set",
       .payload = "${command.id}",
       .result = "zigbee/${device}",
-      .succeeded_when = "result.of = command.id and result.outcome = 'succeeded'",
-      .failed_when = "result.of = command.id and result.outcome = 'failed'",
+      .succeeded_when =
+          "(result.id = command.id or result.id = 'any') and result.outcome = 'succeeded'",
+      .failed_when = "(result.id = command.id or result.id = 'any') and result.outcome = 'failed'",
       .via = "zigbee",
       .availability = "zigbee/${device}/availability"};
   const auto mappings = std::make_shared<const broker::MappingSet>(

@@ -162,12 +162,12 @@ class TripCheck final : public Part {
            std::ranges::none_of(world_.events.restores, is_rolled_back);
   }
 
-  // Without the rule's `time`, a trip has the times at which the reports arrived.
+  // Without the reports' own time, a trip has the times at which the reports arrived.
   void check_drive(const Car& car, WallMillis begin, WallMillis end,
                    const std::vector<RecordedTrip>& trips) {
     world_.count("live drives checked");
     const std::uint64_t metres = car.odometer_at(end) - car.odometer_at(begin);
-    const WallMillis delay_max = world_.has("measured-time") ? 0 : live_delay_max;
+    const WallMillis delay_max = world_.uses_report_time() ? 0 : live_delay_max;
     // While the world is busy, a car notices its stop only in the next step.
     const WallMillis stopped_at =
         std::ranges::lower_bound(car.reports(), end, {}, &Report::measured_at)->measured_at;

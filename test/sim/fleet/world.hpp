@@ -95,6 +95,8 @@ class World {
   bool chooses(const std::string& name, double chance);
   bool has(const std::string& name) const { return chosen_.contains(name); }
   Rng rng_for(std::string_view name) const;
+  // Returns true if a car's state takes the time that its report states, and not the arrival.
+  bool uses_report_time() const { return !has("untimed-cars") && !has("time-null"); }
 
   // ---- time
   Instant now() const { return now_; }

@@ -18,7 +18,7 @@ World::World(SimOptions options) : options_(std::move(options)), rng_(options_.s
   habits_.parking_max = (is_lively ? 1 : 4) * day_ms * slowness;
   habits_.garage = chooses("garages", 0.6) ? 0.4 : 0;
   if (chooses("bad-network", 0.6)) wire_quality_ = {Millis{rng_.chance(0.3) ? 200 : 20}, 0.02};
-  chooses("measured-time", 0.7);
+  if (!chooses("untimed-cars", 0.25)) chooses("time-null", 0.1);
   add_servers();
   for (std::uint64_t cars = 3 + rng_.below(3); cars != 0; --cars) add_car();
   parts_ = make_parts(*this);
@@ -79,7 +79,7 @@ void World::configure(Server& server) {
   server.options.rules.push_back(broker::make_rule(rule).value());
   rule.name = "last-state";
   rule.stream = broker::state_stream;
-  if (has("measured-time")) rule.time = "measured_at";
+  if (has("time-null")) rule.time = "null";
   server.options.rules.push_back(broker::make_rule(rule).value());
 }
 
