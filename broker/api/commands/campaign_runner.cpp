@@ -6,6 +6,7 @@
 #include "broker/api/call/command_request.hpp"
 #include "broker/api/call/control.hpp"
 #include "broker/api/commands/campaign_progress.hpp"
+#include "broker/api/commands/rollout_calls.hpp"
 #include "broker/net/http/no_throw.hpp"
 #include "broker/session/leader/record_set.hpp"
 #include "storage/base/log.hpp"
@@ -167,8 +168,10 @@ awaitable<bool> CampaignRunner::count(Campaign* campaign, Pace* pace) {
     if (campaign->stage == Stage::running) campaign->stage = Stage::completed;
     co_return true;
   }
-  if (campaign->stage != Stage::running || !campaign->exceeds_abort_threshold())
+  if (campaign->stage != Stage::running || !campaign->exceeds_abort_threshold()) {
+    pace->ramp.take_counts(*campaign, RequestClock::of_thread().now());
     co_return is_changed;
+  }
   campaign->stage = Stage::aborted;
   co_return true;
 }
@@ -181,6 +184,10 @@ awaitable<bool> CampaignRunner::send(Campaign* campaign, Pace* pace) {
     const std::chrono::duration<double> elapsed = now - std::exchange(pace->credited_at, now);
     pace->credit = std::min(pace->credit + rate * elapsed.count(), 1 + rate / 2);
     allowed = std::min(allowed, static_cast<std::size_t>(pace->credit));
+  }
+  if (allowed != 0 && campaign->plan.abort_percent != 0) {
+    auto admitting = admit(campaign, &pace->ramp, allowed);
+    allowed = co_await std::move(admitting);
   }
   if (allowed == 0) co_return false;
   auto applying = apply(CommandBatch::Action::send, campaign, campaign->sent, allowed);
@@ -200,6 +207,17 @@ awaitable<bool> CampaignRunner::withdraw(Campaign* campaign) {
   const std::size_t withdrawn = co_await std::move(applying);
   campaign->withdrawn += withdrawn;
   co_return withdrawn != 0;
+}
+
+awaitable<std::size_t> CampaignRunner::admit(const Campaign* campaign, CampaignRamp* ramp,
+                                             std::size_t count) {
+  if (!ramp->can_admit()) co_return 0;
+  auto reading = read_campaign_devices(&control_, campaign->id, campaign->sent, count);
+  std::optional<std::vector<Bytes>> devices = co_await std::move(reading);
+  if (!devices) co_return 0;
+  auto finding = find_online(&control_, std::move(*devices));
+  const std::optional<std::vector<bool>> is_online = co_await std::move(finding);
+  co_return is_online ? ramp->admit(*is_online, RequestClock::of_thread().now()) : 0;
 }
 
 awaitable<std::size_t> CampaignRunner::apply(CommandBatch::Action action, const Campaign* campaign,

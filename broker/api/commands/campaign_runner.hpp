@@ -14,6 +14,7 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
+#include "broker/api/commands/campaign_ramp.hpp"
 #include "broker/api/commands/campaign_store.hpp"
 #include "broker/api/commands/kept_selections.hpp"
 #include "broker/api/commands/rollout_steps.hpp"
@@ -44,6 +45,7 @@ class CampaignRunner {
     double credit = 1;  // The commands that the rate allows now.
     Instant credited_at, count_at;
     RolloutSteps stages{};
+    CampaignRamp ramp{};  // Limits only a campaign with an abort threshold.
   };
 
   awaitable<Duration> advance(Campaign campaign);  // Returns as do_round() does.
@@ -51,6 +53,8 @@ class CampaignRunner {
   awaitable<bool> count(Campaign* campaign, Pace* pace);
   awaitable<bool> send(Campaign* campaign, Pace* pace);
   awaitable<bool> withdraw(Campaign* campaign);
+  // Returns how many of the next `count` devices the ramp admits.
+  awaitable<std::size_t> admit(const Campaign* campaign, CampaignRamp* ramp, std::size_t count);
   // Returns the number of devices for which the action is done: all of the batch, or none.
   awaitable<std::size_t> apply(CommandBatch::Action action, const Campaign* campaign,
                                std::uint64_t first, std::size_t count);

@@ -91,20 +91,30 @@ awaitable<std::optional<std::vector<Bytes>>> find_reached_devices(Control* contr
   co_return reached;
 }
 
+awaitable<std::optional<std::vector<bool>>> find_online(Control* control,
+                                                        std::vector<Bytes> devices) {
+  const Campaign none;
+  auto judging = judge_devices(control, &none, 0, std::move(devices));
+  const std::optional<std::vector<JudgedDevice>> judged = co_await std::move(judging);
+  if (!judged) co_return std::nullopt;
+  std::vector<bool> is_online;
+  for (const JudgedDevice& each : *judged) is_online.push_back(each.is_online);
+  co_return is_online;
+}
+
 awaitable<std::optional<std::vector<Bytes>>> order_for_stages(Control* control,
                                                               std::vector<Bytes> devices) {
   constexpr std::size_t examined_max = 10 * campaign_chunk_devices;
   std::shuffle(devices.begin(), devices.end(), std::mt19937_64{std::random_device{}()});
-  const Campaign none;
   std::size_t online = 0;
   for (std::size_t place = 0; place < std::min(devices.size(), examined_max);) {
     const auto some =
         std::span{devices}.subspan(place, std::min(campaign_chunk_devices, devices.size() - place));
-    auto judging = judge_devices(control, &none, place, {some.begin(), some.end()});
-    const std::optional<std::vector<JudgedDevice>> judged = co_await std::move(judging);
-    if (!judged) co_return std::nullopt;
-    for (const JudgedDevice& each : *judged) {
-      if (each.is_online) std::swap(devices[online++], devices[place]);
+    auto finding = find_online(control, {some.begin(), some.end()});
+    const std::optional<std::vector<bool>> found = co_await std::move(finding);
+    if (!found) co_return std::nullopt;
+    for (const bool is_online : *found) {
+      if (is_online) std::swap(devices[online++], devices[place]);
       ++place;
     }
   }

@@ -26,6 +26,9 @@ awaitable<std::optional<std::vector<JudgedDevice>>> judge_devices(Control* contr
 // Returns the devices on which the campaign's command has begun to act, and has no successor.
 awaitable<std::optional<std::vector<Bytes>>> find_reached_devices(Control* control,
                                                                   Campaign campaign);
+// Returns for each device whether it is online, or nothing if a lane did not answer.
+awaitable<std::optional<std::vector<bool>>> find_online(Control* control,
+                                                        std::vector<Bytes> devices);
 // Shuffles the devices, so that a stage is no block of similar ids, and puts online ones first.
 awaitable<std::optional<std::vector<Bytes>>> order_for_stages(Control* control,
                                                               std::vector<Bytes> devices);
