@@ -89,9 +89,15 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::access_schem
   {"Tokens", "A page of tokens", R"(
     tokens![Token]
     next:str)"},
+  {"TokenCancelled", "What the revocation of a token has stopped", R"(
+    commands!int The number of cancelled commands
+    campaigns!int The number of cancelled campaigns
+    paused_rollouts!int The number of its campaigns with stages, which are paused instead
+    left!int The number of commands that have left the broker, and cannot be cancelled)"},
   {"TokenRevoked", "A token was revoked", R"(
     name!str Its name
     revoked!bool Always true
+    cancelled:TokenCancelled Absent with `keep_commands`, for a viewer, and for a token with command names
     id:str The token's id, if it may have left commands or campaigns open
     open_commands:int? Their number, or null if a node could not be asked
     open_campaigns:int? The number of its campaigns that are still running or held

@@ -8,7 +8,7 @@
 #include "broker/api/access/token_routes.hpp"
 #include "broker/api/call/control.hpp"
 #include "broker/api/commands/campaign_runner.hpp"
-#include "broker/api/commands/sender_calls.hpp"
+#include "broker/api/commands/sent_commands.hpp"
 #include "broker/api/records/record_calls.hpp"
 #include "broker/api/records/record_mirror.hpp"
 #include "broker/text/digest.hpp"
@@ -56,8 +56,8 @@ awaitable<void> await_limited_end(Call call, SenderFilter sender, bool has_misse
   }
 }
 
-// Adds what the revoked token has left open, unless that is known to be nothing.
-// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
+// Adds what the revoked token has left open. After `keep_commands`, it adds nothing if that is
+// known to be nothing. NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
 awaitable<void> add_open_work(Control* control, SenderFilter sender, Json* answer) {
   SentCounts counts{.is_complete = false};
   if (!answer->contains("missing")) {
@@ -71,10 +71,21 @@ awaitable<void> add_open_work(Control* control, SenderFilter sender, Json* answe
   };
   const std::ptrdiff_t campaigns = stored ? std::ranges::count_if(stored->campaigns, is_open) : 0;
   const bool is_known = counts.is_complete && stored;
-  if (is_known && counts.open == 0 && campaigns == 0) co_return;
+  if (is_known && counts.open == 0 && campaigns == 0 && !answer->contains("cancelled")) co_return;
   (*answer)["id"] = sender.token_id;
   (*answer)["open_commands"] = is_known ? Json(counts.open) : Json{};
   (*answer)["open_campaigns"] = stored ? Json(campaigns) : Json{};
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
+awaitable<void> cancel_open_work(Call call, SenderFilter sender, Json* answer) {
+  auto cancelling = cancel_work_of(call, sender, SenderRollouts::pause);
+  const SenderCancellation done = co_await std::move(cancelling);
+  (*answer)["cancelled"] = done.to_json();
+  (*answer)["cancelled"]["paused_rollouts"] = done.paused_rollouts;
+  if (done.is_complete) co_return;
+  auto adding = add_open_work(call.control, sender, answer);
+  co_await std::move(adding);
 }
 
 }  // namespace
@@ -102,13 +113,20 @@ Answer create_token(Call call) {
   co_return response;
 }
 
-// DELETE /v1/tokens/NAME
+// DELETE /v1/tokens/NAME?keep_commands=
 Answer revoke_token(Call call) {
+  const auto keeps_commands = flag_parameter(call.request.query, "keep_commands");
+  if (!keeps_commands) co_return refuse(keeps_commands.error());
   const Bytes name = call.request.path[2];
   auto reading = read_record(call.control, Bytes{token_kind}, name);
   const std::optional<RecordSet::Entry> entry = co_await std::move(reading);
   if (!entry) co_return not_committed();
   const std::optional<ApiToken> token = decode_token_record(name, entry->value);
+  if (*keeps_commands && token && !token->commands.empty()) {
+    co_return refuse(409, "the token '" + name +
+                              "' has command names, so its commands always end with it; revoke it "
+                              "without keeping them");
+  }
   RecordSet::Change change{Bytes{token_kind}, name, std::nullopt, std::nullopt};
   Json answer{{"name", name}, {"revoked", true}};
   Answer changing = change_token(call, std::move(change), std::move(answer), 200);
@@ -116,9 +134,10 @@ Answer revoke_token(Call call) {
   if (response.status != 200 || !token || token->role < Role::commander) co_return response;
   answer = parse_json(response.body).value_or(Json::object());
   const SenderFilter sender{"token:" + name, token->id()};
-  auto following = token->commands.empty()
-                       ? add_open_work(call.control, sender, &answer)
-                       : await_limited_end(call, sender, answer.contains("missing"));
+  auto following = !token->commands.empty()
+                       ? await_limited_end(call, sender, answer.contains("missing"))
+                   : *keeps_commands ? add_open_work(call.control, sender, &answer)
+                                     : cancel_open_work(call, sender, &answer);
   co_await std::move(following);
   co_return reply(answer);
 }

@@ -1,6 +1,7 @@
 // broker/api/commands/sender_calls.cpp
 #include "broker/api/commands/sender_calls.hpp"
 
+#include <algorithm>
 #include <map>
 
 #include <nlohmann/json.hpp>
@@ -8,6 +9,7 @@
 #include "broker/api/call/command_request.hpp"
 #include "broker/api/call/fleet_calls.hpp"
 #include "broker/api/call/page_budget.hpp"
+#include "broker/session/leader/command_holds.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "broker/shard/shard_core.hpp"
 
@@ -54,15 +56,22 @@ LaneVisitor sent_lister(SentQuery query) {
   };
 }
 
-LaneVisitor sent_counter(SenderFilter sender, bool cancels) {
-  return [sender = std::move(sender), cancels](ShardCore& core, LaneState& lane, Json& answer) {
+bool is_spared(const SparedCommands& spared, LaneState& lane, const CommandRow& row) {
+  return std::ranges::count(spared.ids, row.id) != 0 &&
+         (!spared.is_only_paused ||
+          CommandHolds::find_pause(lane, row).value_or(PauseRow{}).is_paused);
+}
+
+LaneVisitor sent_counter(SenderFilter sender, bool cancels, SparedCommands spared) {
+  return [sender = std::move(sender), cancels, spared = std::move(spared)](
+             ShardCore& core, LaneState& lane, Json& answer) {
     const auto count = [&answer](const char* field) {
       answer[field] = answer[field].get<std::uint64_t>() + 1;
     };
     LaneCommands& commands = core.lanes().commands();
     const bool may_cancel = cancels && core.lanes().context().decides(lane.lane());
     lane.ledger().each_open([&](const CommandRow& row) {
-      if (!sender.matches(CommandSenders::find(lane, row))) return;
+      if (!sender.matches(CommandSenders::find(lane, row)) || is_spared(spared, lane, row)) return;
       const bool tries = may_cancel && !commands.is_ending(lane, row) &&
                          answer["cancelled"].get<std::uint64_t>() < cancellations_per_call;
       const bool is_cancelled = tries && commands.cancel(row.device, row.id, 0);
@@ -101,9 +110,12 @@ awaitable<std::optional<SentPage>> list_sent_commands(Control* control, SentQuer
 }
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
-awaitable<SentCounts> count_sent_commands(Control* control, SenderFilter sender, bool cancels) {
-  auto calling = call_fleet(control, ~LaneSet{}, sender_call(cancels ? "cancel" : "count", sender),
-                            answer_sender_call);
+awaitable<SentCounts> count_sent_commands(Control* control, SenderFilter sender, bool cancels,
+                                          SparedCommands spared) {
+  Json call = sender_call(cancels ? "cancel" : "count", sender);
+  call["spared"] = std::move(spared.ids);
+  call["only_paused"] = spared.is_only_paused;
+  auto calling = call_fleet(control, ~LaneSet{}, std::move(call), answer_sender_call);
   const LaneReplies replies = co_await std::move(calling);
   SentCounts counts{.is_complete = replies.gaps.lanes.none()};
   for (const Json& answer : replies.bodies()) {
@@ -122,8 +134,11 @@ Answer answer_sender_call(Control* control, Json call) {
                     call.at("limit").get<std::size_t>()};
     return visit_lanes(control, call, {{"commands", Json::array()}}, sent_lister(std::move(query)));
   }
-  return visit_lanes(control, call, {{"open", 0u}, {"cancelled", 0u}, {"kept", 0u}},
-                     sent_counter(std::move(sender), call.at("action") == "cancel"));
+  SparedCommands spared{call.value("spared", std::vector<Bytes>{}),
+                        call.value("only_paused", false)};
+  return visit_lanes(
+      control, call, {{"open", 0u}, {"cancelled", 0u}, {"kept", 0u}},
+      sent_counter(std::move(sender), call.at("action") == "cancel", std::move(spared)));
 }
 
 }  // namespace naru::broker

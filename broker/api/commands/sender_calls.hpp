@@ -39,8 +39,16 @@ struct SentCounts {
   std::uint64_t kept = 0;       // Commands that can no longer be withdrawn.
   bool is_complete = true;      // Cleared if a lane's leader did not respond.
 };
-// With `cancels`, repeat the call until `open` is 0. The cancellations are then committed.
-awaitable<SentCounts> count_sent_commands(Control* control, SenderFilter sender, bool cancels);
+// The commands of rollouts, which are neither counted nor cancelled.
+struct SparedCommands {
+  std::vector<Bytes> ids;
+  // Set once the rollouts have paused their commands. Another command can have the same id.
+  bool is_only_paused = false;
+};
+// With `cancels`, repeat the call until `open` is 0. The cancellations are then committed. A leader
+// of release 0.5.0 spares nothing.
+awaitable<SentCounts> count_sent_commands(Control* control, SenderFilter sender, bool cancels,
+                                          SparedCommands spared = {});
 
 // A leader's side of both calls.
 Answer answer_sender_call(Control* control, Json call);

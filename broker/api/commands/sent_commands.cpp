@@ -1,6 +1,8 @@
 // broker/api/commands/sent_commands.cpp
 //
 // /v1/commands: the commands of one sender in the whole fleet.
+#include "broker/api/commands/sent_commands.hpp"
+
 #include <algorithm>
 #include <array>
 
@@ -8,7 +10,6 @@
 
 #include "broker/api/commands/campaign_runner.hpp"
 #include "broker/api/commands/command_routes.hpp"
-#include "broker/api/commands/sender_calls.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "storage/base/base64.hpp"
 
@@ -37,29 +38,79 @@ Result<SenderFilter> parse_sender_filter(const Query& query) {
   return filter;
 }
 
-struct CancelledCampaigns {
-  std::uint64_t count = 0;
-  bool is_complete = false;  // Set if the sender has no campaign that could send more commands.
+struct StoppedCampaigns {
+  std::uint64_t cancelled = 0;
+  SparedCommands spared{.ids = {}, .is_only_paused = true};
+  std::uint64_t paused = 0;
+  bool is_stored = true;  // Cleared if a campaign could still send more commands.
 };
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
-awaitable<CancelledCampaigns> cancel_campaigns_of(Control* control, SenderFilter sender) {
-  auto peeking = peek_campaigns(control);
+awaitable<std::optional<StoppedCampaigns>> stop_campaigns_of(const Call* call, SenderFilter sender,
+                                                             SenderRollouts rollouts) {
+  auto peeking = peek_campaigns(call->control);
   std::optional<StoredCampaigns> stored = co_await std::move(peeking);
-  CancelledCampaigns cancelled{0, stored.has_value()};
-  if (!stored) co_return cancelled;
+  if (!stored) co_return std::nullopt;
+  StoppedCampaigns stopped;
   for (Campaign& campaign : stored->campaigns) {
     if (!campaign.can_be_cancelled() || !sender.matches(campaign.sender)) continue;
-    campaign.stage = Campaign::Stage::cancelled;
-    auto writing = write_campaign(control, &campaign);
-    const bool is_written = co_await std::move(writing);
-    cancelled.count += is_written ? 1 : 0;
-    cancelled.is_complete = cancelled.is_complete && is_written;
+    bool is_stored = true;
+    if (rollouts == SenderRollouts::pause && campaign.rollout &&
+        campaign.stage == Campaign::Stage::running) {
+      const bool is_changed = campaign.rollout->pause();
+      stopped.spared.ids.push_back(campaign.command_id());
+      if (call->control->wall() >= campaign.plan.start_at &&
+          campaign.rollout->followed != Rollout::all_followed)
+        stopped.spared.is_only_paused = false;
+      if (is_changed) {
+        auto writing = write_rollout(call->control, &campaign);
+        is_stored = co_await std::move(writing);
+      }
+      stopped.paused += is_stored ? 1 : 0;
+    } else {
+      campaign.stage = Campaign::Stage::cancelled;
+      auto writing = write_campaign(call->control, &campaign);
+      is_stored = co_await std::move(writing);
+      stopped.cancelled += is_stored ? 1 : 0;
+    }
+    stopped.is_stored = stopped.is_stored && is_stored;
+    call->campaigns->wake();
   }
-  co_return cancelled;
+  co_return stopped;
 }
 
 }  // namespace
+
+Json SenderCancellation::to_json() const {
+  return {{"commands", commands}, {"campaigns", campaigns}, {"left", left}};
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
+awaitable<SenderCancellation> cancel_work_of(Call call, SenderFilter sender,
+                                             SenderRollouts rollouts) {
+  SenderCancellation done;
+  const std::function<bool()> never = [] { return false; };
+  for (const Patience patience{never, sender_cancel_seconds}; !patience.over();) {
+    auto stopping = stop_campaigns_of(&call, sender, rollouts);
+    const std::optional<StoppedCampaigns> stopped = co_await std::move(stopping);
+    if (!stopped) break;
+    done.campaigns += stopped->cancelled;
+    done.paused_rollouts = stopped->paused;
+    auto cancelling = count_sent_commands(call.control, sender, true, stopped->spared);
+    const SentCounts counts = co_await std::move(cancelling);
+    done.commands += counts.cancelled;
+    done.left = counts.kept;
+    // A rollout cannot pause its commands while a lane is unreachable.
+    if (stopped->is_stored && counts.open == 0 &&
+        (stopped->spared.is_only_paused || !counts.is_complete)) {
+      done.is_complete = counts.is_complete;
+      break;
+    }
+    auto pausing = Patience::pause();
+    co_await std::move(pausing);
+  }
+  co_return done;
+}
 
 // GET /v1/commands?sender=&token_id=&open=&limit=&after=
 Answer list_sender_commands(Call call) {
@@ -89,24 +140,10 @@ Answer list_sender_commands(Call call) {
 Answer cancel_sender_commands(Call call) {
   const auto sender = parse_sender_filter(call.request.query);
   if (!sender) co_return refuse(sender.error());
-  std::uint64_t commands = 0, campaigns = 0;
-  for (const Patience patience{call.request, sender_cancel_seconds}; !patience.over();) {
-    auto stopping = cancel_campaigns_of(call.control, *sender);
-    const CancelledCampaigns stopped = co_await std::move(stopping);
-    campaigns += stopped.count;
-    if (stopped.count != 0) call.campaigns->wake();
-    auto cancelling = count_sent_commands(call.control, *sender, true);
-    const SentCounts counts = co_await std::move(cancelling);
-    commands += counts.cancelled;
-    if (stopped.is_complete && counts.open == 0) {
-      if (!counts.is_complete) break;
-      const Json body{{"commands", commands}, {"campaigns", campaigns}, {"left", counts.kept}};
-      co_return reply(body);
-    }
-    auto pausing = Patience::pause();
-    co_await std::move(pausing);
-  }
-  co_return refuse(503, "cancelled " + std::to_string(commands) +
+  auto cancelling = cancel_work_of(call, *sender, SenderRollouts::cancel);
+  const SenderCancellation done = co_await std::move(cancelling);
+  if (done.is_complete) co_return reply(done.to_json());
+  co_return refuse(503, "cancelled " + std::to_string(done.commands) +
                             " commands, but not all lanes could store the change; see naru status, "
                             "and try again");
 }

@@ -49,6 +49,7 @@ constexpr auto parameter_rows = std::to_array<ParameterSchema>({
   {"group", "str", "Only commands of this group"},
   {"if_version", "int", "Change it only if it has this version; 0 if it must not exist"},
   {"with_version", "bool", "Add the `version` that `if_version` takes"},
+  {"keep_commands", "bool", "Keep the token's open commands, campaigns and rollouts in force"},
   {"key", "str", "Only records with this key"},
   {"limit", "int", "The size of a page"},
   {"local", "bool", "Only this node's part"},

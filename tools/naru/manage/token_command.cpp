@@ -7,7 +7,6 @@
 #include "storage/base/options.hpp"
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/commands.hpp"
-#include "tools/naru/cli/confirmation.hpp"
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/seconds_option.hpp"
 #include "tools/naru/cli/time_argument.hpp"
@@ -19,7 +18,7 @@ namespace {
 struct TokenOptions {
   std::string name, role, devices, commands, groups, from, to;
   std::uint64_t expires_s = 0;
-  bool aws = false, cancels_commands = false;
+  bool aws = false, cancels_commands = true;
 };
 
 Json split_token_names(std::string_view text) {
@@ -77,50 +76,40 @@ Outcome list_tokens(ControlClient& broker, bool json) {
                      json);
 }
 
-// Returns true if the commands and campaigns that a revoked token has left are to be cancelled.
-bool offer_cancellation(const ControlClient& broker, const Json& revoked,
-                        const SenderOptions& sender, bool asks) {
+void print_cancellation(const Json& cancelled) {
+  print(cancelled_text(cancelled));
+  const std::string paused = member_cell(cancelled, "paused_rollouts");
+  if (paused == "0") return;
+  print("paused rollouts: " + paused + "; see `naru campaign list`, and resume or cancel them\n");
+}
+
+void warn_of_open_work(const Json& revoked, const std::string& name) {
   const std::string left =
       find_member(revoked, "open_commands").is_null()
           ? "the token's open commands could not be counted, and any stay in force"
           : "still in force from this token: open commands: " +
                 member_cell(revoked, "open_commands") +
                 ", campaigns: " + member_cell(revoked, "open_campaigns");
-  if (asks && ask_yes_or_no(broker, left + ". Cancel them?")) return true;
-  print_error(left + "; cancel them with `naru cmd cancel --sender " + sender.sender +
-              " --token-id " + sender.token_id + "`");
-  return false;
+  print_error(left + "; cancel them with `naru cmd cancel --sender token:" + name + " --token-id " +
+              member_cell(revoked, "id") + "`");
 }
 
 Outcome revoke_token(ControlClient& broker, bool json, const TokenOptions& options) {
-  auto answer = broker.call({.method = "DELETE",
-                             .path = "/v1/tokens/" + percent_encode(options.name),
-                             .limit = cluster_change_time});
+  const auto answer = broker.call({.method = "DELETE",
+                                   .path = "/v1/tokens/" + percent_encode(options.name) +
+                                           (options.cancels_commands ? "" : "?keep_commands=true"),
+                                   .limit = cluster_change_time});
   if (!answer) return with_remedy(answer.error(), "`naru token list` lists them");
-  if (!json) print("token " + options.name + " is revoked\n");
-  warn_of_unreached_nodes(broker, *answer);
-  const SenderOptions sender{"token:" + options.name, member_cell(*answer, "id")};
-  if (answer->contains("open_commands") &&
-      (options.cancels_commands ||
-       offer_cancellation(broker, *answer, sender, !json && is_typed_on_terminal()))) {
-    const auto cancelled = cancel_by_sender(broker, sender);
-    if (!cancelled) {
-      offer_cancellation(broker, *answer, sender, false);
-      return cancelled.error();
-    }
-    (*answer)["cancelled"] = *cancelled;
-    if (!json) print(cancelled_text(*cancelled));
-  } else if (options.cancels_commands) {
-    // A broker that stores no senders reports no open commands either.
-    const auto listed =
-        broker.call({.path = "/v1/commands?limit=1&sender=" + percent_encode(sender.sender)});
-    if (!listed) {
-      print_error("the token is revoked, but any open commands stay in force; cancel them by id");
-      return listed.error();
-    }
+  if (json) {
+    print_json(*answer);
+  } else {
+    print("token " + options.name + " is revoked\n");
+    if (answer->contains("cancelled")) print_cancellation(answer->at("cancelled"));
   }
-  if (json) print_json(*answer);
-  return ExitCode::done;
+  warn_of_unreached_nodes(broker, *answer);
+  if (!answer->contains("open_commands")) return ExitCode::done;
+  warn_of_open_work(*answer, options.name);
+  return options.cancels_commands ? ExitCode::not_done : ExitCode::done;
 }
 
 }  // namespace
@@ -158,11 +147,12 @@ void add_token_command(CLI::App& app, Invocation& invocation) {
   add_api_command(token, invocation,
                   {"list", "List tokens, without their secrets", "token list --json", list_tokens});
   CLI::App& revoke = add_api_command(token, invocation,
-                                     {"revoke", "Revoke a token on all nodes", "token revoke depot",
-                                      with_options(revoke_token, options)});
+                                     {"revoke", "Revoke a token, and cancel its open commands",
+                                      "token revoke depot", with_options(revoke_token, options)});
   add_required(revoke, "name", options->name, "Name of the token");
-  revoke.add_flag("--cancel-commands", options->cancels_commands,
-                  "Also cancel the token's open commands and campaigns");
+  revoke.add_flag(
+      "--cancel-commands,!--keep-commands", options->cancels_commands,
+      "Cancel its commands and campaigns and pause its rollouts (default), or keep all");
 }
 
 }  // namespace naru::tools
