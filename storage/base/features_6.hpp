@@ -12,5 +12,7 @@ namespace naru::feature {
 
 // Release 0.5.0 can still open the store and follow its recorded behaviour, so a start warns of it.
 inline constexpr Feature one_behaviour{6, "ignoring a recorded behaviour"};
+// At version 5 a leader delivers commands to a held client that is connected to another node.
+inline constexpr Feature reply_paths{6, "reporting a held client to another node"};
 
 }  // namespace naru::feature

@@ -14,6 +14,15 @@ constexpr BytesView guard_mark = "guard: ";
 constexpr BytesView hidden_guard_result = R"({"reason":"guard: the condition is not met"})";
 constexpr BytesView erased_guard_result = R"({"reason":"guard: the values were erased"})";
 
+// The state precedes the device's own result, so the first match is the right one.
+std::optional<CommandState> state_in_late_result(BytesView result) {
+  constexpr BytesView key = R"("state":")";
+  const std::size_t found = result.find(key);
+  if (found == BytesView::npos) return std::nullopt;
+  result.remove_prefix(found + key.size());
+  return command_state(result.substr(0, result.find('"')));
+}
+
 }  // namespace
 
 CommandEnding ending_of(const CommandRow& row) {
@@ -26,7 +35,7 @@ CommandEnding ending_of(const CommandRow& row) {
   WallMillis time = 0;
   if (was_withdrawn(row) && take_prefix(rest, R"({"reported_at":)") &&
       std::from_chars(rest.data(), rest.data() + rest.size(), time).ec == std::errc{})
-    return {Kind::late_result, time};
+    return {Kind::late_result, time, state_in_late_result(rest)};
   return {Kind::plain};
 }
 

@@ -16,13 +16,14 @@ struct CommandEnding {
     plain,         // The state says all, and the result is the device's own or a reason.
     guard,         // Its guard has rejected it. The result quotes the device's state and tags.
     erased_guard,  // The same, after an erasure has removed the quoted values.
-    // It was withdrawn, and its device has reported an outcome afterwards. A withdrawn command
-    // takes no further step, so the result carries the time of that outcome.
+    // It was withdrawn, and its device has replied afterwards. The command keeps its state, so the
+    // result carries the time and the state of that reply.
     late_result,
   };
 
   Kind kind = Kind::open;
-  std::optional<WallMillis> reported_at{};  // Set for Kind::late_result.
+  std::optional<WallMillis> reported_at{};       // Set for Kind::late_result.
+  std::optional<CommandState> reported_state{};  // Set for Kind::late_result.
 
   bool is_by_guard() const { return kind == Kind::guard || kind == Kind::erased_guard; }
 };

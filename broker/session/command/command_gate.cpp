@@ -44,6 +44,9 @@ CommandVerdict decide(const CommandRow& command, const CommandFacts& facts,
     return Wait{Wait::Reason::ended};
   }
   if (auto obstacle = find_obstacle(command, facts, purpose)) return std::move(*obstacle);
+  const bool is_first = purpose == CommandPurpose::preview || purpose == CommandPurpose::delivery;
+  if (facts.is_unheard && is_first && state_of(command) <= CommandState::sent)
+    return Wait{Wait::Reason::unheard};
   if (purpose == CommandPurpose::preview) return Wait{Wait::Reason::device};
   return verdict::Send{command};
 }

@@ -14,9 +14,11 @@
 //   has an unconfirmed sender    Wait*     Wait      Wait      Wait         -
 //   has a waiting guard, failed  Wait*     Wait      Wait      Wait         -
 //   has another guard, failed    -         End       Wait      Wait         -
+//   has an unheard device        Wait**    Wait**    -         -            -
 //   otherwise                    Wait      Send      Send      Send         Send
 //
 //   * Only until the device has reported on the command.
+//   ** Only until the command is delivered.
 //
 // A pure function. Any thread. LaneCommands gathers the facts and applies the verdict.
 #pragma once
@@ -48,6 +50,7 @@ struct CommandFacts {
   std::optional<CommandGuard> guard{};
   // Returns why the guard does not hold now, or an empty string. Called at most once.
   std::function<Bytes(const CommandGuard&)> check_guard{};
+  bool is_unheard = false;  // Set while the device could not reply; see UnheardDevices.
 };
 
 namespace verdict {
@@ -63,6 +66,7 @@ struct Wait {
     sender,
     waiting_guard,  // A change of the device's state can release the command.
     guard,          // The guard withholds a repeat.
+    unheard,        // The device's reply would wait after its refused reports.
   };
   Reason reason = Reason::device;
   Bytes guard_failure{};

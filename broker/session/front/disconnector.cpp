@@ -5,6 +5,7 @@
 #include "broker/mqtt/varint.hpp"
 #include "broker/session/front/answers.hpp"
 #include "broker/session/front/connection_events.hpp"
+#include "broker/session/front/reply_path.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
@@ -148,6 +149,7 @@ void Disconnector::on_not_stored(Connection& c) {
   ++context_.counters.held_clients;
   context_.tracer.note(c, "held", not_stored);
   c.reading.is_held = true;
+  report_reply_path(context_, c, hop::ReplyPath::Event::held);
   c.reading.unblock(ReadBlock::draining_acks);
   c.inbound.acks.push({});  // Never ready, so no later PUBACK or PUBREC is sent.
   c.reading.held_until =

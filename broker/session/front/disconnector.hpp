@@ -46,6 +46,7 @@ class Disconnector {
   // disconnected. An MQTT 3 client is held, and disconnected later, as its back-off. Meanwhile its
   // QoS 1 and 2 publishes get no acknowledgement, so it resends them in order. Inbound ignores
   // those, except for replies and requests of a device. All other packets are handled.
+  // The client's leader is told, and lets its commands wait.
   void on_not_stored(Connection& c);
   // When the disk has space again, held clients are disconnected soon, so that they reconnect.
   void set_disk_space(bool has_space);

@@ -13,6 +13,7 @@
 #include "broker/session/front/forwarded_properties.hpp"
 #include "broker/session/front/mapped_devices.hpp"
 #include "broker/session/front/mount_point.hpp"
+#include "broker/session/front/reply_path.hpp"
 #include "broker/session/front/report_gaps.hpp"
 
 namespace naru::broker {
@@ -202,6 +203,10 @@ void Inbound::accept(Connection& c, const mqtt::Publish& p, std::uint32_t delay_
     context_.report_denial(c, Denial::Kind::publish, p.topic,
                            is_bridged_command ? bridged_command : brokers_own);
     return discard(c, p, ReasonCode::not_authorized, AckText::reserved_topic);
+  }
+  if (topic_.kind != TopicKind::ordinary && !c.is_v5() && is_answer_to_command(topic_, p.topic)) {
+    using enum hop::ReplyPath::Event;
+    report_reply_path(context_, c, p.qos == Qos::at_most_once ? qos0_reply : acknowledged_reply);
   }
   // A held client gets no PUBREC, so it would never release its reply.
   const bool is_never_released = c.reading.is_held && p.qos == Qos::exactly_once;

@@ -8,7 +8,7 @@
 //
 //   front -> lane: Attach Present Detach Subscribe Unsubscribe PublishTo QueueAck Receive Release
 //                  StreamAppend RetainedPut RetainedQuery CommandOffer CommandAcked CommandReply
-//                  PublishLater FiltersQuery
+//                  PublishLater FiltersQuery ReplyPath
 //   lane -> front: Attached Evict Subscribed Unsubscribed QueueDeliver QueueRelease Received
 //                  Completed Committed Refused RetainedFound RetainedRest FencePassed
 //                  CommandDeliver FiltersFound PublishLive
@@ -54,7 +54,7 @@ using HopKinds = std::variant<
     hop::ReleasePending, hop::DetachAgain, hop::GatewayAttach, hop::GatewayDetach,
     hop::GatewayDropped, hop::CommandRequest, hop::CommandCopy, hop::UnreadableReply,
     hop::RecipientQuery, hop::RecipientCheck, hop::RecipientAnswer, hop::MappedCommand,
-    hop::RecipientReady, hop::ProgramQuery, hop::ProgramAnswer>;
+    hop::RecipientReady, hop::ProgramQuery, hop::ProgramAnswer, hop::ReplyPath>;
 
 // One of them: a std::variant whose copying, moving and ending is compiled in hop.cpp alone. In
 // each file that holds hops the compiler took three seconds for it.

@@ -148,6 +148,17 @@ struct CommandReply {
     a(device, id, state, result, reply);
   }
 };
+// Says whether the replies of an MQTT 3 client can reach the broker; see UnheardDevices.
+struct ReplyPath {
+  enum class Event : std::uint8_t { held, qos0_reply, acknowledged_reply };
+  Bytes client_id;
+  ConnectionId connection = 0;
+  Event event = Event::held;
+  template <class Archive>
+  void fields(Archive& a) {
+    a(client_id, connection, event);
+  }
+};
 
 // ---- lane -> lane -------------------------------------------------------------------------------
 struct OriginForget {

@@ -118,6 +118,12 @@ void LaneClients::note_command_subscription(BytesView client_id, ConnectionId co
     (*found)->takes_commands = true;
 }
 
+void LaneClients::note_held(BytesView client_id, ConnectionId connection) {
+  PresenceSet& present = clients_.of(client_id).present;
+  const auto found = present.find(client_id);
+  if (found != present.end() && (*found)->connection == connection) (*found)->is_held = true;
+}
+
 Route LaneClients::route_of(LaneState& lane, BytesView client_id) const {
   const Client* const client = lane.find_client(client_id);
   if (client != nullptr && client->row.number != 0) {

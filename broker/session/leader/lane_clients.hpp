@@ -60,6 +60,7 @@ class LaneClients {
   // Takes a place in the connected session's window, until finish_orphan().
   void add_orphan(Session& session);
   void note_command_subscription(BytesView client_id, ConnectionId connection);
+  void note_held(BytesView client_id, ConnectionId connection);
   // As whom its publishes count where a subscription says No Local: what the client is now, not
   // the session it published in.
   Route route_of(LaneState& lane, BytesView client_id) const;

@@ -50,6 +50,10 @@ bool was_stopped_by_guard(const CommandRow& row) {
            ending_of(row).is_by_guard()));
 }
 
+bool has_left_queue(const Session& session, const CommandRow& row) {
+  return row.queue_number <= session.queue.last() && !session.queue.is_open(row.queue_number);
+}
+
 // `command` is a NewCommand or a CommandRow.
 const CommandGrant* find_grant(const FleetSettings& fleet, const CommandSender& sender,
                                const auto& command) {
@@ -74,7 +78,8 @@ LaneCommands::LaneCommands(LaneContext& context, LaneParts& parts, Publisher& pu
       holds_(context, parts.rows),
       results_(context, parts.rows),
       senders_(context, parts.rows, publisher),
-      reports_(context, parts.outboxes, publisher) {}
+      reports_(context, parts.outboxes, publisher),
+      unheard_(context, parts) {}
 
 Bytes LaneCommands::body_of(const CommandRow& row) const {
   nlohmann::ordered_json body;
@@ -299,9 +304,12 @@ CommandVerdict LaneCommands::decide(LaneState& lane, const CommandRow& row,
   if (now == nullptr) return verdict::Wait{verdict::Wait::Reason::ended};
   const bool ignores_hold = context_.settings.planted == PlantedFault::ignore_hold;
   const CommandFacts facts{
-      context_.store_now, ignores_hold ? CommandHold::none : holds_.reason(lane, row),
-      senders_.is_confirmed(lane, row), LaneGuards::find(lane, row),
-      [&](const CommandGuard& guard) { return guards_.check(lane, row.device, guard); }};
+      context_.store_now,
+      ignores_hold ? CommandHold::none : holds_.reason(lane, row),
+      senders_.is_confirmed(lane, row),
+      LaneGuards::find(lane, row),
+      [&](const CommandGuard& guard) { return guards_.check(lane, row.device, guard); },
+      unheard_.contains(row.device)};
   return broker::decide(*now, facts, purpose);
 }
 
@@ -314,6 +322,8 @@ CommandVerdict LaneCommands::pass_gate(LaneState& lane, const CommandRow& row,
     senders_.defer(lane, row);
   } else if (waits_for(decided, {verdict::Wait::Reason::waiting_guard})) {
     guards_.hold(row);
+  } else if (waits_for(decided, {verdict::Wait::Reason::unheard})) {
+    unheard_.defer(row.device);
   } else if (end != nullptr && end->state == CommandState::rejected) {
     const std::optional<CommandGuard> guard = LaneGuards::find(lane, row);
     stop(lane, row, end->state, guard_reason(end->guard_failure), guard ? &*guard : nullptr);
@@ -350,12 +360,37 @@ void LaneCommands::follow_senders() {
   }
 }
 
+void LaneCommands::release_heard() {
+  for (const Bytes& device : unheard_.take_heard()) {
+    LaneState& lane = context_.led(cluster::lane_of(device));
+    for (const CommandRow* row : lane.ledger().open_of(device)) {
+      const CommandRow& now = *latest(lane, device, row->id);
+      if (state_of(now) > CommandState::sent) continue;
+      // The write of take_from_queue() may have failed.
+      const Session* const session = session_of(lane, now);
+      if (session != nullptr && has_left_queue(*session, now)) take_from_queue(lane, now);
+      release(lane, *row);
+    }
+  }
+}
+
+void LaneCommands::take_from_queue(LaneState& lane, CommandRow row) {
+  UnitDraft unit{context_.units};
+  if (Session* const session = lane.find_session(row.session)) {
+    if (session->queue.is_open(row.queue_number)) session->queue.drop(row.queue_number);
+    session->commands.erase(row.queue_number);
+    parts_.queues.save_cursor(lane, *session, unit);
+  }
+  row.session = row.queue_number = 0;
+  put(lane, std::move(row), unit, nullptr);
+  unit.submit(true);
+}
+
 // A command that is deferred leaves its queue without a record.
 Session* LaneCommands::session_of(LaneState& lane, const CommandRow& row) {
   Session* const session = lane.find_session(row.session);
   const bool has_left =
-      session != nullptr && row.queue_number <= session->queue.last() &&
-      !session->queue.is_open(row.queue_number) &&
+      session != nullptr && has_left_queue(*session, row) &&
       (LaneGuards::has_waiting_guard(lane, row) || CommandSenders::find(lane, row).is_limited ||
        CommandHolds::find_pause(lane, row));
   return has_left ? nullptr : session;
@@ -498,17 +533,12 @@ void LaneCommands::review(LaneState& lane, const CommandRow& row) {
   if (is_ending(lane, row)) return;
   const StoreMillis by_wall = context_.store_now + (row.expires_wall - context_.wall);
   const bool is_shortened = goes_by_wall && by_wall + tolerance < row.expires_at;
-  Session* const held_in = holds_.has(lane, row) ? lane.find_session(row.session) : nullptr;
-  if (!is_shortened && held_in == nullptr) return;
+  const bool leaves_queue = holds_.has(lane, row) && lane.find_session(row.session) != nullptr;
+  if (!is_shortened && !leaves_queue) return;
   CommandRow changed = *latest(lane, row.device, row.id);
-  UnitDraft unit{context_.units};
   if (is_shortened) changed.expires_at = by_wall;
-  if (held_in != nullptr) {
-    if (held_in->queue.is_open(row.queue_number)) held_in->queue.drop(row.queue_number);
-    held_in->commands.erase(row.queue_number);
-    parts_.queues.save_cursor(lane, *held_in, unit);
-    changed.session = changed.queue_number = 0;
-  }
+  if (leaves_queue) return take_from_queue(lane, std::move(changed));
+  UnitDraft unit{context_.units};
   put(lane, std::move(changed), unit, nullptr);
   unit.submit(true);
 }
@@ -684,23 +714,29 @@ void LaneCommands::erase(LaneState& lane, const CommandRow& row, UnitDraft& unit
 void LaneCommands::erase_result(LaneState& lane, const CommandRow& row, UnitDraft& unit) {
   NARU_CHECK(!latest_[lane.lane()].contains(name_in(row.device, row.id)));
   results_.forget(lane, row, unit);
-  replace_result(lane, row, Bytes{erased_result(row)}, unit);
+  CommandRow erased = row;
+  erased.result = erased_result(row);
+  put_unannounced(lane, std::move(erased), unit);
 }
 
 void LaneCommands::note_late_result(LaneState& lane, const CommandRow& row, CommandState state,
                                     BytesView result, UnitDraft& unit) {
   // The step `sent` follows the sending, so a withdrawal or a crash can leave the row without it.
-  if (!was_withdrawn(row) || !has_ended(state)) return;
+  if (!was_withdrawn(row)) return;
+  const CommandEnding before = ending_of(row);
+  if (!has_ended(state) && state < before.reported_state.value_or(state)) return;
   if (!result.empty() && !check_room(lane, row.device, row.id, result).empty()) result = {};
-  const bool is_repeat =
-      late_result(ending_of(row).reported_at.value_or(0), state, result) == row.result;
-  if (!is_repeat) replace_result(lane, row, late_result(context_.wall, state, result), unit);
+  if (late_result(before.reported_at.value_or(0), state, result) == row.result) return;
+  CommandRow changed = row;
+  changed.result = late_result(context_.wall, state, result);
+  if (context_.settings.planted != PlantedFault::hide_late_result)
+    add_step(lane, changed, state_of(row), unit);
+  put_unannounced(lane, std::move(changed), unit);
 }
 
-void LaneCommands::replace_result(LaneState& lane, CommandRow row, Bytes result, UnitDraft& unit) {
+void LaneCommands::put_unannounced(LaneState& lane, CommandRow row, UnitDraft& unit) {
   LatestCommand& latest = latest_[lane.lane()][name_in(row.device, row.id)];
   latest.row = std::move(row);
-  latest.row.result = std::move(result);
   latest.in_flight.push_back(false);
   if (latest.row.group.empty()) {
     unit.add(lane, CommandPut{latest.row});
@@ -722,7 +758,12 @@ void LaneCommands::committed(LaneState& lane, const CommandRow& row) {
 
 void LaneCommands::failed(LaneState& lane, const CommandRow& row) {
   if (!forget_latest(row)) return;
-  if (lane.ledger().find(row.device, row.id) == nullptr) senders_.forget(row);
+  const CommandRow* const stored = lane.ledger().find(row.device, row.id);
+  if (stored == nullptr) {
+    senders_.forget(row);
+  } else if (stored->session != 0 && row.session == 0) {
+    unheard_.defer(row.device);  // So that release_heard() repeats take_from_queue().
+  }
   context_.notify(&DeviceEvents::on_command_settled, lane, row, true);
   failed_.push_back({lane.lane(), row.device, row.id, state_of(row)});
 }
@@ -730,6 +771,7 @@ void LaneCommands::failed(LaneState& lane, const CommandRow& row) {
 void LaneCommands::retry() {
   for (const FailedCommand& each : std::exchange(failed_, {})) retry_one(each);
   follow_senders();
+  release_heard();
 }
 
 // What the broker itself knew of a command found no room. Who asked for the rest was told so.

@@ -20,6 +20,7 @@
 #include "broker/session/leader/lane_guards.hpp"
 #include "broker/session/leader/presence.hpp"
 #include "broker/session/leader/sender_reports.hpp"
+#include "broker/session/leader/unheard_devices.hpp"
 #include "broker/session/publish/publisher.hpp"
 
 namespace naru::broker {
@@ -37,6 +38,7 @@ class LaneCommands {
   CommandHolds& holds() { return holds_; }
   const CommandResults& results() const { return results_; }
   CommandSenders& senders() { return senders_; }
+  UnheardDevices& unheard() { return unheard_; }
   // The wall clock is right. Expires the commands of earlier runs by it, and releases the others.
   void trust_clock();
   // Releases or cancels the held commands, and returns their number. A release trusts the clock.
@@ -83,7 +85,8 @@ class LaneCommands {
   void committed(LaneState& lane, const storage::CommandRow& row);
   // Its record was not written: tried again by retry().
   void failed(LaneState& lane, const storage::CommandRow& row);
-  void retry();  // Call regularly. It also applies changes of the senders' tokens.
+  // Call regularly. It also follows the senders' tokens, and the devices that were unheard.
+  void retry();
   // Those that wait in the ledger alone enter the session, where it has subscribed to them.
   void queue_all(LaneState& lane, BytesView device);
   bool is_ending(LaneState& lane, const storage::CommandRow& row);  // Or has ended.
@@ -94,8 +97,11 @@ class LaneCommands {
   CommandVerdict decide(LaneState& lane, const storage::CommandRow& row,
                         CommandPurpose purpose) const;
   // Returns the same verdict, after applying it: a failed guard rejects the command, and a command
-  // that waits for its guard or its sender is released when those change.
+  // that waits for its guard, its sender or an unheard device is released when those change.
   CommandVerdict pass_gate(LaneState& lane, const storage::CommandRow& row, CommandPurpose purpose);
+  // Removes the command from the queue that its row names, and stores the row in a unit of its own.
+  // The command then waits in the ledger alone.
+  void take_from_queue(LaneState& lane, storage::CommandRow row);
   // Ends an open command without the step `delivered`, in a unit of its own.
   void stop(LaneState& lane, const storage::CommandRow& row, storage::CommandState state,
             BytesView reason, const CommandGuard* failed_guard = nullptr);
@@ -120,7 +126,8 @@ class LaneCommands {
   // repeated result leaves the unit empty, and then fails if the write of the first one fails.
   void finish_report(BytesView device, const ReplyTo& reply, UnitDraft& unit);
   // A withdrawal is final, but can come too late for a command that was sent. Records the device's
-  // outcome as the result of such a command, and does nothing for any other.
+  // reply as the result of such a command, with a step that repeats the command's state. Does
+  // nothing for any other command, for a repeat, or for progress after a later state.
   void note_late_result(LaneState& lane, const storage::CommandRow& row,
                         storage::CommandState state, BytesView result, UnitDraft& unit);
 
@@ -139,13 +146,15 @@ class LaneCommands {
                 UnitDraft& unit, const CommandSender* new_sender = nullptr);
   // Ends the commands of limited tokens that have ended, and delivers those that were deferred.
   void follow_senders();
+  void release_heard();
   // Delivers a command that was deferred, unless it must wait again.
   void release(LaneState& lane, const storage::CommandRow& row);
   void put(LaneState& lane, storage::CommandRow row, UnitDraft& unit, storage::MessageRef message);
-  void replace_result(LaneState& lane, storage::CommandRow row, Bytes result, UnitDraft& unit);
+  // Stores a changed result. The device protocols are not notified.
+  void put_unannounced(LaneState& lane, storage::CommandRow row, UnitDraft& unit);
   void supersede(LaneState& lane, const storage::CommandRow& by, UnitDraft& unit);
   Ledger::Usage usage_of(const LaneState& lane, BytesView device) const;
-  // Returns false if the settled record came from replace_result().
+  // Returns false if the settled record came from put_unannounced().
   bool forget_latest(const storage::CommandRow& row);
   // Gives the row a place in its device's session and returns its message, if that has subscribed.
   storage::MessageRef reserve_in_session(LaneState& lane, storage::CommandRow& row);
@@ -168,6 +177,7 @@ class LaneCommands {
   CommandResults results_;
   CommandSenders senders_;
   SenderReports reports_;
+  UnheardDevices unheard_;
   // With a record on its way, as they will be: by device, zero, id.
   LaneLocal<std::map<Bytes, LatestCommand, std::less<>>> latest_{context_.leading};
   LaneLocal<std::map<Bytes, Bytes>> reply_faults_{context_.leading};  // By the same name.

@@ -176,10 +176,14 @@ bool LaneQueues::send_waiting(LaneState& lane, Session& session, std::uint64_t n
     const CommandVerdict decided =
         is_open ? parts_.commands.pass_gate(lane, *row, CommandPurpose::delivery)
                 : verdict::Wait{Reason::ended};
-    if (!is_open || waits_for(decided, {Reason::overdue, Reason::pause, Reason::sender,
-                                        Reason::waiting_guard})) {
+    const bool is_unheard = waits_for(decided, {Reason::unheard});
+    if (!is_open || is_unheard ||
+        waits_for(decided,
+                  {Reason::overdue, Reason::pause, Reason::sender, Reason::waiting_guard})) {
       session.queue.drop(number);
       session.commands.erase(command);
+      if (is_unheard)
+        parts_.commands.take_from_queue(lane, *parts_.commands.latest(lane, row->device, row->id));
       return true;
     }
     // Its end or its hold is about to be committed. It is sent only if that fails.

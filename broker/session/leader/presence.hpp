@@ -31,6 +31,7 @@ struct Presence {
   std::uint16_t orphans = 0;
   bool takes_commands = false;  // Set when a clean session has subscribed to its commands.
   bool has_resent = false;      // Set when the connection has got its unanswered commands.
+  bool is_held = false;         // Set when its front begins to withhold its acknowledgements.
 };
 
 using PresenceSet = KeyedSet<std::unique_ptr<Presence>, &Presence::client_id>;

@@ -52,6 +52,8 @@ struct DeviceSlot {
   std::unique_ptr<PendingRows> pending;
   std::uint32_t other_rows = 0;  // The number of its committed rows of other kinds.
   bool has_changes = false;      // Set while `state` is newer than its stored row.
+  // Set while the last reply that this node has seen as leader came with QoS 0. It is not stored.
+  bool replies_with_qos0 = false;
 };
 
 }  // namespace naru::broker

@@ -48,6 +48,7 @@ TEST_CASE("only a withdrawn command has a late result", "[session][command]") {
   for (const CommandState state : {CommandState::cancelled, CommandState::superseded}) {
     CHECK(ending_of(ended(state, result)).kind == Kind::late_result);
     CHECK(ending_of(ended(state, result)).reported_at == WallMillis{77});
+    CHECK(ending_of(ended(state, result)).reported_state == CommandState::succeeded);
   }
   CHECK(ending_of(ended(CommandState::succeeded, result)).kind == Kind::plain);
   CHECK_FALSE(ending_of(ended(CommandState::cancelled, "")).reported_at);

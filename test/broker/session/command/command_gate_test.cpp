@@ -13,7 +13,7 @@ constexpr StoreMillis expiry = 1'000;
 
 Bytes word_of(const CommandVerdict& decided) {
   constexpr std::array reasons = {"ready",   "ended",  "clock", "restore", "pause",
-                                  "overdue", "sender", "waits", "guard"};
+                                  "overdue", "sender", "waits", "guard",   "unheard"};
   if (const auto* const end = std::get_if<verdict::End>(&decided)) return Bytes{name(end->state)};
   const auto* const wait = std::get_if<verdict::Wait>(&decided);
   return wait != nullptr ? reasons.at(static_cast<std::size_t>(wait->reason)) : "send";
@@ -61,6 +61,15 @@ TEST_CASE("The gate decides by the sender, and then by the guard", "[command_gat
   CommandFacts unconfirmed = guarded("moves", false);
   unconfirmed.is_sender_confirmed = false;
   CHECK(verdicts(queued, unconfirmed) == "sender sender sender sender send");
+}
+
+TEST_CASE("A command waits for an unheard device until it is delivered", "[command_gate]") {
+  using enum CommandState;
+  CHECK(verdicts(sent, {.is_unheard = true}) == "unheard unheard send send send");
+  CHECK(verdicts(delivered, {.is_unheard = true}) == "ready send send send send");
+  CommandFacts moving = guarded("moves", false);
+  moving.is_unheard = true;
+  CHECK(verdicts(queued, moving) == "unheard rejected guard guard send");
 }
 
 }  // namespace naru::broker::command_gate_test

@@ -70,6 +70,7 @@ inline std::vector<broker::Hop> sample_cluster_hops() {
       hop::RecipientReady{"plug"},
       hop::ProgramQuery{7, "z"},
       hop::ProgramAnswer{7, "z", connection, "10.0.0.1:5", 5},
+      hop::ReplyPath{"car", connection, hop::ReplyPath::Event::acknowledged_reply},
   };
 }
 
