@@ -91,6 +91,8 @@ class Fate {
     if (first && is_refused()) return "was refused and is in the ledger";
     const bool is_late = before == CommandState::expired && broker::has_ended(state) &&
                          broker::device_may_report(state);  // What a device has done, it has done.
+    // A reply to a cancelled command repeats that state.
+    if (before == CommandState::cancelled && state == before && !said_.empty()) return {};
     if (!first && !is_late && (broker::has_ended(before) || state <= before)) return "went back";
     const bool has_ended =
         on_the_way_ != 0 && expires_at_ <= record.at;  // Wherever its lane moves.
