@@ -94,6 +94,8 @@ StartDecision decide_start(const StoreMarks& marks, const SystemClockState& cloc
   last.was_stopped =
       stored.stop.incarnation != 0 && stored.stop.incarnation + 1 == stored.node.incarnation;
   judge_rollback(marks, last);
+  if (options.planted != PlantedFault::forget_refusals)
+    last.refused_until = std::min(marks.refused_until, clock.wall);
   judge_downtime(clock, options, stored, last);
   if (last.rollback == Rollback::anything)
     start.node.incarnation = incarnation_after_rollback(start.node.incarnation, last.downtime);
@@ -132,6 +134,7 @@ void describe_run(const storage::NodeRow& node, const LastRun& last, ShardSettin
   settings.incarnation = node.incarnation;
   settings.was_stopped = last.was_stopped;
   settings.fleet.last_run_until = last.until;
+  settings.fleet.refused_until = last.refused_until;
 }
 
 ClockTrust trust_in_clock(const LastRun& last, bool is_synchronized, bool is_accepted) {

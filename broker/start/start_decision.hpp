@@ -18,13 +18,15 @@
 
 namespace naru::broker {
 
-// The evidence of a rollback in a data directory. broker/app/store/rollback.hpp has the files.
+// The evidence of a rollback or of refused writes in a data directory.
+// broker/app/store/rollback.hpp has the files.
 struct StoreMarks {
   bool is_restored = false;          // The file rolled_back or backup.json exists.
   bool has_unsynced_writes = false;  // The machine stopped during a run with `durability written`.
   bool has_deferred_writes = false;  // A run deferred writes, and did not stop in order.
   bool has_torn_tail = false;        // The write-ahead log ends in a damaged write.
   bool has_lost_writes = false;      // They were synced, and the log no longer has them.
+  WallMillis refused_until = 0;      // Just after the last failed commit of any run, or 0.
 };
 
 enum class Rollback : std::uint8_t {
@@ -77,6 +79,9 @@ struct LastRun {
   Rollback rollback = Rollback::none;
   // An operator has put the store back. Damage to its log is a rollback, but not a restore.
   bool is_restored = false;
+  // A run may have refused reports before this time without storing that, so guards do not rely on
+  // older values. It is 0 if no commit has failed, and never later than the start.
+  WallMillis refused_until = 0;
 
   bool doubts_clock() const { return clock_doubt != ClockDoubt::none; }
 };

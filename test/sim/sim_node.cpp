@@ -320,6 +320,10 @@ void SimNode::step_committer(Instant now, Duration sync_time, Duration delay) {
   if (moves_ && !outcomes.back().empty()) moves_->on_outcomes(outcomes.back());
   if (replication_ && !outcomes.back().empty()) replication_->core().on_outcomes(outcomes.back());
   for (std::size_t shard = 0; shard < options_.shards; ++shard) {
+    const auto has_failed = [](const auto& each) { return each.failure.has_value(); };
+    if (options_.machine != nullptr && !replication_ &&
+        std::ranges::any_of(outcomes[shard], has_failed))
+      options_.machine->refused_until = wall(now_) + 1;
     auto& box = boxes_[shard].outcomes;
     box.insert(box.end(), outcomes[shard].begin(), outcomes[shard].end());
     if (on_commit && !outcomes[shard].empty()) on_commit();

@@ -34,6 +34,7 @@ struct SimMachine {
   bool is_clock_synchronized = true;
   StoreMillis booted_at = 0;  // By SimNode::store_now(). A power loss resets it; a start sets it.
   Bytes boot_rows;            // Of the node's BootHistory.
+  WallMillis refused_until = 0;       // The time of the file `refused`.
   std::uint64_t replaced_stores = 0;  // Each new store gets an id of its own.
 };
 

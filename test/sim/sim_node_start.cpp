@@ -40,9 +40,11 @@ void SimNode::decide(const storage::KvStore& look, bool is_replicated) {
   StoredRuns stored = read_stored_runs(look, (node_id + replaced) << 16 | options_.member).value();
   const StoreMillis true_time = store_now(now_) + skipped();
   if (stored.time.wall == 0) stored.time.store = true_time;
-  run_ = decide_start(
-      {.is_restored = options_.is_restored}, {system_wall(now_), is_clock_synchronized()},
-      {.has_replicas = is_replicated, .planted = options_.settings.planted}, std::move(stored));
+  StoreMarks marks{.is_restored = options_.is_restored};
+  if (options_.machine != nullptr) marks.refused_until = options_.machine->refused_until;
+  run_ = decide_start(marks, {system_wall(now_), is_clock_synchronized()},
+                      {.has_replicas = is_replicated, .planted = options_.settings.planted},
+                      std::move(stored));
   clocks_.lost = true_time - run_.last_run.resumes_at;
   if (is_replicated) run_.node.is_replica = true;
   run_.node.raise_format(options_.file != nullptr ? options_.file->directory.format_version

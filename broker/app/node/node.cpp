@@ -212,6 +212,7 @@ void Node::create_shards() {
     const Rng rng{std::uint64_t{device()} << 32 | device()};
     ShardSettings settings = settings_of(effective, shard);
     settings.bridged_states = bridged_states(config_);
+    settings.bridged_sends = bridged_sends(config_);
     settings.loop_salt = loop_salt(config_);
     shards_.push_back(std::make_unique<Shard>(shard_services_, settings, routes_, gate_,
                                               *settings.rules.rules, rng));
@@ -289,7 +290,10 @@ void Node::start_committer(std::uint64_t first_journal_number) {
   };
   threads_.committer =
       std::make_unique<storage::Committer>(*store_.erasures.kv, options, first_journal_number);
-  const auto check = [](const std::vector<storage::CommitOutcome>& outcomes) {
+  const auto check = [this](const std::vector<storage::CommitOutcome>& outcomes) {
+    const auto has_failed = [](const auto& each) { return each.failure.has_value(); };
+    if (!membership_.replication && std::ranges::any_of(outcomes, has_failed))
+      mark_refused(config_.persistence_location, clock_.wall() + 1);
     for (const storage::CommitOutcome& each : outcomes) {
       if (each.failure && *each.failure != Errc::no_space) exit_on_store_failure(*each.failure);
     }

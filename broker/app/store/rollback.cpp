@@ -1,8 +1,17 @@
 #include "broker/app/store/rollback.hpp"
 
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <array>
+#include <atomic>
+#include <cerrno>
 #include <filesystem>
 #include <fstream>
+#include <system_error>
 
+#include "storage/base/log.hpp"
 #include "storage/kv/synced_file.hpp"
 
 namespace naru::broker {
@@ -14,6 +23,7 @@ constexpr const char* backup_file = "/backup.json";
 constexpr const char* founder_file = "/founder";
 constexpr const char* unsynced_file = "/unsynced";
 constexpr const char* deferred_file = "/deferred";
+constexpr const char* refused_file = "/refused";
 constexpr const char* hold_request_file = "/hold_commands";
 
 // Returns an empty string if the file cannot be read.
@@ -22,6 +32,14 @@ std::string first_line_of(const std::string& path) {
   std::string line;
   std::getline(file, line);
   return line;
+}
+
+// Returns 0 if the file is missing.
+WallMillis modification_time_of(const std::string& path) {
+  struct stat status{};
+  if (::stat(path.c_str(), &status) != 0 || status.st_mtim.tv_sec <= 0) return 0;
+  return static_cast<WallMillis>(status.st_mtim.tv_sec) * 1'000 +
+         static_cast<WallMillis>(status.st_mtim.tv_nsec) / 1'000'000;
 }
 
 }  // namespace
@@ -35,7 +53,8 @@ StoreMarks find_marks(const std::string& data_directory) {
   };
   return {.is_restored = exists(rolled_back_file) || exists(backup_file),
           .has_unsynced_writes = has_unsynced_writes(data_directory),
-          .has_deferred_writes = exists(deferred_file)};
+          .has_deferred_writes = exists(deferred_file),
+          .refused_until = modification_time_of(data_directory + refused_file)};
 }
 
 bool has_unsynced_writes(const std::string& data_directory) {
@@ -51,6 +70,24 @@ Result<void> mark_rolled_back(const std::string& data_directory) {
 
 Result<void> mark_deferred(const std::string& data_directory) {
   return storage::write_synced_file(data_directory + deferred_file, {});
+}
+
+void mark_refused(const std::string& data_directory, WallMillis until) {
+  static std::atomic_flag has_logged;
+  const std::string path = data_directory + refused_file;
+  timespec time{};
+  time.tv_sec = static_cast<time_t>(until / 1'000);
+  time.tv_nsec = static_cast<long>(until % 1'000 * 1'000'000);
+  const std::array times{time, time};
+  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0640);
+  const bool is_marked = fd >= 0 && ::futimens(fd, times.data()) == 0 && ::fsync(fd) == 0;
+  const std::error_code error{errno, std::generic_category()};
+  if (fd >= 0) ::close(fd);
+  if (is_marked || has_logged.test_and_set()) return;
+  log(Severity::error, "refusals_not_marked",
+      {{"file", path},
+       {"reason", error.message()},
+       {"effect", "after a restart, guards can rely on values from before a refused report"}});
 }
 
 Result<void> mark_founder(const std::string& data_directory) {
@@ -81,6 +118,9 @@ Result<void> mark_running(const std::string& data_directory, storage::Durability
                           ignored);
   std::filesystem::remove(data_directory + founder_file, ignored);
   std::filesystem::remove(data_directory + deferred_file, ignored);
+  // A full disk may have no space for a new file, so it is created in advance.
+  if (!std::filesystem::exists(data_directory + refused_file, ignored))
+    mark_refused(data_directory, 0);
   if (durability == storage::Durability::written) {
     const std::string path = data_directory + unsynced_file;
     const auto written = storage::write_synced_file(path, boot_id() + '\n');

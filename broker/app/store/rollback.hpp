@@ -9,9 +9,13 @@
 //                If it names an earlier boot, the machine stopped before narud did.
 //   deferred     Exists from the first deferred write to a stream or a state until a clean stop.
 //
+// The modification time of the empty file `refused` is just after the last failed commit, or 0.
+// Setting that time needs no disk space.
+//
 // The file hold_commands does for a disk snapshot what --hold-commands does for a restore.
 //
-// File IO, on the thread that starts or stops the node. The commit thread calls mark_deferred().
+// File IO, on the thread that starts or stops the node. The commit thread calls mark_deferred() and
+// mark_refused().
 #pragma once
 
 #include <string>
@@ -35,6 +39,9 @@ Result<void> mark_rolled_back(const std::string& data_directory);
 
 // Makes the file deferred, and syncs it.
 Result<void> mark_deferred(const std::string& data_directory);
+
+// Sets the time of the file `refused`, and syncs it. Logs the first failure.
+void mark_refused(const std::string& data_directory, WallMillis until);
 
 // The file `founder` makes the node create a cluster at its next start, whatever its members are.
 Result<void> mark_founder(const std::string& data_directory);

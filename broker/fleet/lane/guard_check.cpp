@@ -15,8 +15,7 @@ TrustedSince GuardCheck::trusted_since(LaneState& lane, BytesView device,
   if (const auto connection = guard.waits ? presence_.describe(lane, device) : std::nullopt)
     trust.add(Distrust::connection, connection->connected_at);
   if (const auto lost_at = lane.loss(context_.wall)) trust.add(Distrust::loss, *lost_at);
-  if (const auto failed = failed_writes_.find(device); failed != failed_writes_.end())
-    trust.add(Distrust::loss, failed->second);
+  trust.add(Distrust::loss, refused_until_);
   trust.add(Distrust::clock, cut_off_of_clock(device, guard.max_age_s));
   return trust;
 }
@@ -68,17 +67,13 @@ Bytes GuardCheck::check(LaneState& lane, BytesView device, const CommandGuard& g
 }
 
 void GuardCheck::doubt_times(WallMillis until) {
-  for (auto& [device, time] : failed_writes_) time = std::min(time, context_.wall);
+  refused_until_ = std::min(refused_until_, context_.wall);
   doubted_ = {context_.wall, std::max(until, doubted_.until)};
 }
 
 void GuardCheck::trust_clock() {
   states_.runs().restart_all();
   if (context_.wall > doubted_.until) doubted_ = {};
-}
-
-void GuardCheck::on_failed_write(BytesView device) {
-  if (states_.open(device).state.version != 0) failed_writes_[Bytes{device}] = context_.wall + 1;
 }
 
 void GuardCheck::on_state(BytesView device) {

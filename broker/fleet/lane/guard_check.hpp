@@ -22,7 +22,8 @@ class GuardCheck {
         rows_(rows),
         states_(states),
         telemetry_(telemetry),
-        presence_(presence) {}
+        presence_(presence),
+        refused_until_(context.settings.fleet.refused_until) {}
 
   // Returns why the guard does not hold now, or an empty string.
   Bytes check(LaneState& lane, BytesView device, const CommandGuard& guard) const;
@@ -34,9 +35,9 @@ class GuardCheck {
   void trust_clock();
   // Call when the device's state has changed.
   void on_state(BytesView device);
-  // Call when the store has refused a change of the device's state. It cannot store a mark on the
-  // older values either, so the loss is kept in memory.
-  void on_failed_write(BytesView device);
+  // Call when the store has refused a change of a device's state. It cannot store a mark on the
+  // older values either, so no guard on this shard relies on a value from before now.
+  void on_failed_write() { refused_until_ = context_.wall + 1; }
 
  private:
   struct DoubtedTimes {
@@ -53,7 +54,7 @@ class GuardCheck {
   const LaneTelemetry& telemetry_;
   const LanePresence& presence_;
   DoubtedTimes doubted_;
-  TextMap<WallMillis> failed_writes_;  // By device: the time just after the last one.
+  WallMillis refused_until_;  // Just after the last failed write, also of an earlier run; or 0.
 };
 
 }  // namespace naru::broker

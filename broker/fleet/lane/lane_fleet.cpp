@@ -60,18 +60,12 @@ void LaneFleet::connect(DeviceProtocols all, DeviceProtocols enabled) {
   }
 }
 
-bool LaneFleet::refuse_if_behind_failed(const hop::StreamAppend& append) {
-  if (!context_.units.is_behind_failed(append.reply)) return false;
-  context_.units.refuse(append.reply);
-  return true;
-}
-
 void LaneFleet::on(hop::StreamAppend& append) {
   if (!append.note_text.empty()) {  // The note names its rule.
     if (UnitDraft unit{context_.units}; on_report(append, unit)) states_.acknowledge(append, unit);
     return;
   }
-  if (refuse_if_behind_failed(append)) return;
+  if (context_.units.is_behind_failed(append.reply)) return context_.units.refuse(append.reply);
   flush();
   if (const auto gap = ReportGap::decode(append)) return apply_gap(context_, states_, *gap);
   switch (request_in(append)) {
@@ -88,12 +82,18 @@ void LaneFleet::on(hop::StreamAppend& append) {
 }
 
 bool LaneFleet::on_report(hop::StreamAppend& report, UnitDraft& unit) {
-  if (refuse_if_behind_failed(report)) {
-    if (!context_.units.is_replicated()) guards_.on_failed_write(report.key);
-    return false;
-  }
+  const bool is_behind_failed = context_.units.is_behind_failed(report.reply);
   if (!states_.has_room(report.key)) {
     states_.refuse_for_full_disk(report);
+    return false;
+  }
+  if (is_behind_failed) {
+    // A guard must not rely on the values that the report would have replaced.
+    flush();
+    UnitDraft marks{context_.units};
+    states_.note_unmerged(report, 0, marks);
+    marks.submit(false);
+    context_.units.refuse(report.reply);
     return false;
   }
   presence_.on_report(report);
@@ -138,7 +138,7 @@ void LaneFleet::on_row_settled(LaneState& lane, DeviceRowName name, bool has_fai
   // A replicated lane's write fails when its leader changes, and is then sent to the next one.
   const bool has_values =
       name.kind == DeviceRowKind::state || name.kind == DeviceRowKind::unfit_values;
-  if (has_values && has_failed && !context_.units.is_replicated()) guards_.on_failed_write(name.id);
+  if (has_values && has_failed && !context_.units.is_replicated()) guards_.on_failed_write();
   if (name.kind != DeviceRowKind::state && name.kind != DeviceRowKind::shadow) return;
   replies_.settle(lane.lane(), name.owner(), has_failed);
   if (has_failed || !context_.decides(lane.lane())) return;

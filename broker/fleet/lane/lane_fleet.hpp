@@ -69,8 +69,6 @@ class LaneFleet final : public DeviceEvents, public CommandDelivery {
                        MeasurementTimes& times) override;
 
  private:
-  bool refuse_if_behind_failed(const hop::StreamAppend& append);
-
   LaneContext& context_;
   LaneCommands& commands_;
   DeviceProtocols all_, enabled_;

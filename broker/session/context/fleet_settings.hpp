@@ -53,6 +53,7 @@ struct FleetSettings {
   Bytes firmware_url{};
   bool fills_job_urls = false;
   std::uint64_t max_devices = 0;  // For refusals. devices_per_lane enforces it.
+  WallMillis refused_until = 0;   // See LastRun::refused_until.
 };
 
 }  // namespace naru::broker

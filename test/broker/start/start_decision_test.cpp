@@ -64,6 +64,13 @@ TEST_CASE("start: the marks decide the kind of rollback") {
   CHECK_FALSE(start_with({.is_restored = true, .has_torn_tail = true}).last_run.is_restored);
 }
 
+TEST_CASE("start: refused writes count up to the start at most") {
+  CHECK(start_with({}).last_run.refused_until == 0);
+  CHECK(start_with({.refused_until = ended - 1}).last_run.refused_until == ended - 1);
+  CHECK(start_with({.refused_until = ended + hour}).last_run.refused_until == ended);
+  CHECK(start_with({.refused_until = ended}).last_run.rollback == Rollback::none);
+}
+
 TEST_CASE("start: a later restore of one backup gets a higher incarnation") {
   const StoreMarks restored{.is_restored = true};
   CHECK(start_with(restored, ended + 25 * hour).node.incarnation >
