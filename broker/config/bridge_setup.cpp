@@ -106,6 +106,19 @@ std::vector<Bytes> bridged_states(const Config& config) {
   return filters;
 }
 
+std::vector<Bytes> bridged_sends(const Config& config) {
+  std::vector<Bytes> filters;
+  for (const BridgeConfig& one : config.bridges) {
+    for (const std::string& line : one.topics) {
+      const TopicRule rule = *TopicRule::parse(line);
+      Bytes filter = rule.local_prefix + rule.pattern;
+      if (rule.leads_from(Side::local) && filter.starts_with("$commands/"))
+        filters.push_back(std::move(filter));
+    }
+  }
+  return filters;
+}
+
 std::uint64_t loop_salt(const Config& config) {
   Bytes logins;
   for (const BridgeConfig& one : config.bridges) {

@@ -17,6 +17,8 @@ BridgeSettings bridge_settings(const Config& config, const BridgeConfig& one, st
 
 // Returns the local filters under $state/ of the bridges that also send updates of the state.
 std::vector<Bytes> bridged_states(const Config& config);
+// Returns the local filters under $commands/ whose messages a bridge forwards to its remote broker.
+std::vector<Bytes> bridged_sends(const Config& config);
 // Pis with copies of one SD card share their node id, but not how their bridges log in.
 std::uint64_t loop_salt(const Config& config);
 

@@ -59,6 +59,7 @@ struct ShardSettings : DeliverySettings {
   bool can_be_gateway() const { return !bridge_clients.empty() && cluster.member == 0; }
   std::vector<Bytes> bridge_clients;  // Client ids that belong to our own bridges.
   std::vector<Bytes> bridged_states;  // The filters under $state/ that those bridges bring in.
+  std::vector<Bytes> bridged_sends;   // The filters under $commands/ that they forward outward.
   std::uint64_t loop_salt = 0;        // Distinguishes nodes that were cloned with their stores.
   Bytes response_information;         // For a client that asks; %c is its id. Empty: none.
   ClientLimits limits;

@@ -37,12 +37,20 @@ TopicClass classify_state_topic(const ShardSettings& settings, StateTopic topic,
   return {TopicKind::device_request, false, topic.device, {}, topic.device};
 }
 
+// Without any grant a request is still taken, to be refused, unless it is for a remote broker.
+bool is_command_request(const ShardSettings& settings, BytesView topic) {
+  if (settings.fleet.command_grants) return topic.starts_with(sender_topics);
+  return parse_send_topic(topic) &&
+         std::ranges::none_of(settings.bridged_sends, [topic](const Bytes& filter) {
+           return mqtt::filter_matches(filter, topic);
+         });
+}
+
 TopicClass classify_dollar_topic(const ShardSettings& settings, BytesView topic, BytesView sender,
                                  bool is_own_bridge) {
   const FleetSettings& fleet = settings.fleet;
   if (mqtt::parse_gateway_request(topic)) return {TopicKind::gateway_request, true};
-  if (fleet.command_grants && topic.starts_with(sender_topics))
-    return {TopicKind::command_request, true};
+  if (is_command_request(settings, topic)) return {TopicKind::command_request, true};
   if (is_provisioning_topic(fleet, topic)) return {TopicKind::provisioning, is_aws_topic(topic)};
   if (topic.starts_with("$SYS/"))
     return is_bridge_state(topic, sender, is_own_bridge) ? TopicClass{} : forbidden_topic;

@@ -129,6 +129,8 @@ std::optional<CommandAnswer> CommandRequests::screen(const Connection& c,
     return refuse(ReasonCode::topic_name_invalid,
                   "send a command to $commands/DEVICE/send/NAME or $commands/DEVICE/send");
   }
+  if (!request.grants)
+    return refuse(ReasonCode::not_authorized, "the configuration has no command_grant; add one");
   if (request.sender.user.empty()) {
     return refuse(ReasonCode::not_authorized,
                   "commands need an authenticated user with a command_grant, and no bridge");
