@@ -6,6 +6,7 @@
 #include "broker/api/clients/client_routes.hpp"
 #include "broker/fleet/aws_iot/job_documents.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
+#include "broker/fleet/mapping/mapping.hpp"
 #include "broker/session/context/command_obstacle.hpp"
 #include "broker/session/context/command_route.hpp"
 #include "broker/session/front/front.hpp"
@@ -54,6 +55,9 @@ Bytes explain_verdict(const CommandVerdict& decided) {
              "See naru held.";
     case pause: return "Its rollout is paused.";
     case sender: return "This node cannot confirm that its sender may still send it.";
+    case unheard:
+      return "The broker cannot store the device's reports, so an MQTT 3 reply would wait behind "
+             "them. See naru status.";
     case waiting_guard: return "The guard is waiting: " + wait->guard_failure + ".";
     case device:
     case ended:
@@ -61,6 +65,22 @@ Bytes explain_verdict(const CommandVerdict& decided) {
     case guard: break;
   }
   return {};
+}
+
+// Returns an empty string unless the device has mappings, and none of them covers the command.
+Bytes explain_unmapped(ShardCore& core, LaneState& lane, const CommandRow& command) {
+  const FleetSettings& fleet = core.settings().fleet;
+  if (!fleet.mappings || fleet.mappings->find(command) != nullptr) return {};
+  if (fleet.aws_iot && command.name.starts_with(job_only_prefix)) return {};
+  Bytes names;
+  for (const Bytes& name : fleet.mappings->names_of(command.device))
+    names.append(names.empty() ? "" : ", ").append(name);
+  if (names.empty()) return {};
+  const auto known = core.fleet().presence().describe(lane, command.device);
+  const bool is_online =
+      core.lanes().present(command.device) != nullptr || (known && known->connected);
+  return "No mapping of this device has the command '" + command.name +
+         "'. Its commands are: " + names + (is_online ? "." : ". The device is offline.");
 }
 
 }  // namespace
@@ -101,6 +121,13 @@ QueuedReason find_queued_reason(ShardCore& core, const CommandRow& command) {
   const auto add = [&reason](const Bytes& sentence) {
     if (!sentence.empty()) reason.text.append(reason.text.empty() ? "" : " ").append(sentence);
   };
+  const bool is_subscribed =
+      (presence != nullptr && presence->takes_commands) || command.session != 0;
+  if (!is_subscribed && attachment == nullptr) add(explain_unmapped(core, lane, command));
+  if (!reason.text.empty()) {
+    add(explain_verdict(decided));
+    return reason;
+  }
   if (presence == nullptr && attachment == nullptr)
     add(filters ? "The device is offline." : why_unreachable(core, lane, device, topic));
   if (filters && attachment == nullptr) {
@@ -108,8 +135,6 @@ QueuedReason find_queued_reason(ShardCore& core, const CommandRow& command) {
                    : find_command_obstacle(settings, *filters, device, {device, command.id}));
   }
   add(explain_verdict(decided));
-  const bool is_subscribed =
-      (presence != nullptr && presence->takes_commands) || command.session != 0;
   const bool awaits_fetch =
       may_be_job && (!is_subscribed || command.name.starts_with(job_only_prefix));
   if (awaits_fetch) add(warn_of_job_id(core, command.name, command.id));
