@@ -1,6 +1,7 @@
 // broker/fleet/mapping/lane_mappings.cpp
 #include "broker/fleet/mapping/lane_mappings.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/fleet/mapping/mapped_row.hpp"
@@ -16,6 +17,7 @@ namespace {
 
 // A message that a stalled link has kept for longer is not written, because its guard is outdated.
 constexpr StoreMillis mapped_transit_max = 5'000;
+constexpr StoreMillis lost_result_scan_interval = 5'000;
 
 Bytes not_connected(BytesView client_id) {
   return "The client '" + Bytes{client_id} + "' is not connected.";
@@ -82,6 +84,7 @@ void LaneMappings::note_client(const Bytes& client_id) {
 }
 
 void LaneMappings::on_tick() {
+  forget_lost_results();
   if (offered_with_ == context_.settings.fleet.mappings) return;
   offered_with_ = context_.settings.fleet.mappings;
   presence_.on_mappings_changed();
@@ -238,6 +241,10 @@ void LaneMappings::write(LaneState& lane, const CommandRow& command, ConnectionI
   view.topic = outline->topic;
   view.payload = payload;
   context_.to_front(connection, hop::MappedCommand{connection, storage::Message::make(view)});
+  if (!mapping_of(command)->result_topic()) return;
+  Unanswered& unanswered = unanswered_[lane.lane()][command.device];
+  if (unanswered.connection != connection) unanswered = {connection, {}};
+  unanswered.commands.push_back({command.id, context_.store_now + late_result_wait});
 }
 
 bool LaneMappings::has_left(const LaneState& /*lane*/, const CommandRow& command) const {
@@ -269,6 +276,40 @@ Bytes LaneMappings::explain_delay(const CommandRow& command) const {
 
 // ---- results -----------------------------------------------------------------------------------
 
+void LaneMappings::forget_lost_results() {
+  if (context_.store_now < forget_at_) return;
+  forget_at_ = context_.store_now + lost_result_scan_interval;
+  const auto is_lost = [this](const auto& each) { return each.until <= context_.store_now; };
+  unanswered_.each([&](TextMap<Unanswered>& devices) {
+    for (auto& device : devices) std::erase_if(device.second.commands, is_lost);
+    erase_if(devices, [](const auto& device) { return device.second.commands.empty(); });
+  });
+}
+
+bool LaneMappings::take_late_result(const hop::StreamAppend& append, const CommandRow* sent) {
+  const MappingSet* const mappings = context_.settings.fleet.mappings.get();
+  TextMap<Unanswered>& devices = unanswered_[append.lane];
+  const auto found = devices.find(append.key);
+  if (mappings == nullptr || found == devices.end()) return false;
+  const auto fits = [&](const Unanswered::Command& each) {
+    const CommandRow* const command = context_.led(append.lane).ledger().find(append.key, each.id);
+    const Mapping* const mapping = command != nullptr ? mappings->find(*command) : nullptr;
+    return mapping != nullptr && mapping->judge(*command, append.message.message->view());
+  };
+  std::vector<Unanswered::Command>& commands = found->second.commands;
+  const auto answered = std::ranges::find_if(commands, fits);
+  if (answered == commands.end()) return false;
+  const bool is_late = sent == nullptr || answered->id != sent->id;
+  if (is_late && append.repeat != Repeat::none) return true;  // It may have been counted before.
+  // If the oldest result was lost, this one belongs to a later command. That command therefore
+  // waits no longer than the oldest would have, or one loss would shift all results for ever.
+  for (auto later = answered + 1; later != commands.end(); ++later) {
+    if (fits(*later)) later->until = std::min(later->until, answered->until);
+  }
+  commands.erase(commands.begin(), answered + 1);
+  return is_late;
+}
+
 bool LaneMappings::serve(const hop::StreamAppend& append) {
   const storage::MessageView& message = append.message.message->view();
   if (message.topic.starts_with('$')) return false;
@@ -279,11 +320,14 @@ bool LaneMappings::serve(const hop::StreamAppend& append) {
   // A result answers only a command that was written before it. A repeat must prove that by its
   // time, and a publish that its client has resent cannot.
   const Mapping* const mapping = sent != nullptr ? mapping_of(*sent) : nullptr;
+  const bool is_resent = append.note == resent_report_note;
   const bool can_be_result =
-      mapping != nullptr && append.note != resent_report_note &&
+      mapping != nullptr && !is_resent &&
       state_of(*lane.ledger().find(append.key, sent->id)) == CommandState::sent &&
       (append.repeat == Repeat::none || message.stamp.received_at >= sent->steps.back().at);
-  if (const auto outcome = can_be_result ? mapping->judge(*sent, message) : std::nullopt) {
+  const bool is_late = !is_resent && take_late_result(append, can_be_result ? sent : nullptr);
+  const auto outcome = can_be_result && !is_late ? mapping->judge(*sent, message) : std::nullopt;
+  if (outcome) {
     const Bytes id = sent->id;
     const bool fits = commands_.check_room(lane, append.key, id, outcome->result).empty();
     commands_.append_step(lane, append.key, id, outcome->state,

@@ -10,12 +10,16 @@
 //   4. A publish that may be the result arrives as an append to `$state`, and ends the command.
 //
 // Most results name no command. A device therefore has one `sent` command at a time. The next one
-// waits for the result, or for `result_wait`; the earlier one then expires.
+// waits for the result, or for `result_wait`; the earlier one then expires. Its result may still
+// come. A device answers in order, so a result belongs to the oldest unanswered command that it
+// fits.
 //
-// No IO. Used on one shard. Owned by ShardFleet. Bounded by the devices with an open command.
+// No IO. Used on one shard. Owned by ShardFleet. Bounded by the devices with an open command, and
+// by the commands written within `late_result_wait`.
 #pragma once
 
 #include <set>
+#include <vector>
 
 #include "broker/fleet/lane/device_protocol.hpp"
 #include "broker/fleet/mapping/mapped_presence.hpp"
@@ -32,6 +36,7 @@ class LaneCommands;
 class LaneMappings final : public DeviceProtocol {
  public:
   static constexpr WallMillis result_wait = 5'000;
+  static constexpr StoreMillis late_result_wait = 120'000;
 
   LaneMappings(LaneContext& context, LaneParts& parts, LanePresence& presence);
 
@@ -69,6 +74,15 @@ class LaneMappings final : public DeviceProtocol {
     Bytes mapping;                // The name of that command's mapping.
     ConnectionId connection = 0;  // The recipient of that command.
   };
+  // The commands that were written to one connection and have no result yet, oldest first.
+  struct Unanswered {
+    struct Command {
+      Bytes id;
+      StoreMillis until = 0;  // From then on, its result counts as lost.
+    };
+    ConnectionId connection = 0;
+    std::vector<Command> commands;
+  };
   // The open, mapped commands of a device that matter now. Each can be null.
   struct Turn {
     const CommandRow* sent = nullptr;
@@ -86,6 +100,10 @@ class LaneMappings final : public DeviceProtocol {
   void note_client(const Bytes& client_id);
   void ask_for_recipient(LaneState& lane, const Bytes& device);
   void write(LaneState& lane, const CommandRow& command, ConnectionId connection);
+  // Notes which unanswered command the message answers. Returns true if that is not `sent`, which
+  // can be null.
+  bool take_late_result(const hop::StreamAppend& append, const CommandRow* sent);
+  void forget_lost_results();
 
   LaneContext& context_;
   const LaneClients& clients_;
@@ -93,6 +111,8 @@ class LaneMappings final : public DeviceProtocol {
   LaneCommands& commands_;
   MappedPresence presence_;
   LaneLocal<TextMap<Device>> devices_{context_.leading};
+  LaneLocal<TextMap<Unanswered>> unanswered_{context_.leading};  // By device.
+  StoreMillis forget_at_ = 0;  // When forget_lost_results() scans next.
   // Until flush(): the devices whose next command may be ready, and those that have connected.
   std::set<Bytes> due_, connected_;
   std::shared_ptr<const MappingSet> offered_with_;  // The mappings of the last on_tick().
