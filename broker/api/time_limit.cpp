@@ -63,6 +63,10 @@ TimeRefusal narrow_new_command(HttpRequest& request, const GrantedTimes& times, 
   const CommandGuard& guard = *command->guard;
   if (guard.max_age_s != 0 && guard.max_age_s <= (now - times.from) / 1000 &&
       !StateCondition::parse(guard.condition)->fields().reads_tags()) {
+    // A leader of release 0.5.0 would take an omitted age for any age.
+    Json body = parse_json(request.body).value_or(Json::object());
+    write_guard_age(body, *command);
+    request.body = dump(body);
     return std::nullopt;
   }
   return refuse_by_times(request,

@@ -28,14 +28,16 @@ constexpr std::array<std::string_view, 6> command_members = {"name", "payload", 
 
 Error invalid(Bytes text) { return {Errc::invalid, std::move(text)}; }
 
-Result<CommandGuard> parse_guard(const Json& guard) {
-  JsonFields fields{dump(guard), "condition max_age_s wait for_s",
+Result<CommandGuard> parse_guard(const Json& guard, std::uint64_t default_age_s) {
+  JsonFields fields{dump(guard), "condition max_age_s any_age wait for_s",
                     R"({"condition":"speed = 0","max_age_s":10})"};
-  const CommandGuard parsed{fields.text("condition").value_or(""),
-                            fields.number("max_age_s", 1, command_expiry_s_max).value_or(0),
-                            fields.flag("wait").value_or(false),
-                            fields.number("for_s", 1, 86'400).value_or(0)};
-  fields.require(!parsed.waits || parsed.max_age_s != 0, "wait needs max_age_s");
+  const bool accepts_any_age = fields.flag("any_age").value_or(false);
+  const auto age_s = fields.number("max_age_s", 1, command_expiry_s_max);
+  const CommandGuard parsed{
+      fields.text("condition").value_or(""), age_s.value_or(accepts_any_age ? 0 : default_age_s),
+      fields.flag("wait").value_or(false), fields.number("for_s", 1, 86'400).value_or(0)};
+  fields.require(!accepts_any_age || (!age_s && !parsed.waits && parsed.for_s == 0),
+                 "any_age cannot be combined with max_age_s, wait or for_s");
   const auto condition = StateCondition::parse(parsed.condition);
   fields.require(condition.has_value(), condition ? "" : "condition: " + condition.error().text);
   fields.require(parsed.for_s == 0 || parsed.waits, "for_s needs wait");
@@ -87,7 +89,7 @@ Result<void> check_command_id(BytesView id) {
                  " bytes of UTF-8 without '/', '+' and '#', or be omitted");
 }
 
-Result<CommandRequest> parse_command(BytesView body) {
+Result<CommandRequest> parse_command(BytesView body, std::uint64_t default_age_s) {
   const auto json = parse_json(body);
   if (!json || !json->is_object()) {
     return invalid("the body must be a JSON object, nested at most " +
@@ -129,11 +131,19 @@ Result<CommandRequest> parse_command(BytesView body) {
     }
   }
   if (const auto guard = json->find("guard"); guard != json->end() && !guard->is_null()) {
-    auto parsed = parse_guard(*guard);
+    auto parsed = parse_guard(*guard, default_age_s);
     if (!parsed) return parsed.error();
     command.guard = std::move(*parsed);
   }
   return command;
+}
+
+void write_guard_age(Json& command, const CommandRequest& parsed) {
+  if (!parsed.guard) return;
+  Json& guard = command["guard"];
+  guard.erase("any_age");
+  guard["max_age_s"] = parsed.guard->max_age_s;
+  if (parsed.guard->max_age_s == 0) guard.erase("max_age_s");
 }
 
 void add_sender(Json& json, const CommandSender& sender, BytesView id) {

@@ -18,6 +18,7 @@ inline constexpr std::size_t command_id_max = 256;
 inline constexpr std::size_t command_group_max = 256;
 inline constexpr std::uint64_t command_expiry_s_default = 60;
 inline constexpr std::uint64_t command_expiry_s_max = 366u * 24 * 3600;
+inline constexpr std::uint64_t guard_age_s_default = 60;
 
 struct CommandRequest {
   Bytes name;
@@ -28,7 +29,14 @@ struct CommandRequest {
   std::optional<CommandGuard> guard{};
 };
 
-Result<CommandRequest> parse_command(BytesView body);
+// A guard that has neither max_age_s nor any_age gets `default_age_s`. Pass 0 for the stored form.
+Result<CommandRequest> parse_command(BytesView body,
+                                     std::uint64_t default_age_s = guard_age_s_default);
+// Rewrites a request into the stored form, which campaigns keep and send to other nodes. That form
+// has no any_age, which release 0.5.0 refuses: a guard without max_age_s accepts any age.
+// REQUIRES: `parsed` is the result of parse_command() for `command`.
+void write_guard_age(Json& command, const CommandRequest& parsed);
+
 inline constexpr const char* commands_are_off =
     "commands are turned off; remove 'commands false' from the configuration and restart";
 inline constexpr const char* expiry_is_cut =

@@ -36,6 +36,19 @@ void read_campaign_command(JsonFields& fields, CampaignPlan& plan) {
                  "the id belongs to the campaign, not to its command");
   fields.require(plan.command.size() <= campaign_command_bytes,
                  "a campaign's command can have at most 8 KiB");
+  if (fields.error()) return;
+  Json stored = parse_json(plan.command).value_or(Json::object());
+  write_guard_age(stored, *parsed);
+  plan.command = dump(stored);
+}
+
+// Returns the stored command in the form of a request.
+Json planned_command_json(const CampaignPlan& plan) {
+  Json command = parse_json(plan.command).value_or(Json{});
+  const auto guard = command.find("guard");
+  if (guard != command.end() && guard->is_object() && guard->value("max_age_s", Json{}).is_null())
+    (*guard)["any_age"] = true;
+  return command;
 }
 
 // The tags become a part of the stored condition.
@@ -188,7 +201,7 @@ Json campaign_json(const Campaign& campaign, WallMillis now) {
   Json json{{"id", campaign.id},
             {"state", stage_name(campaign, now)},
             {"command_id", campaign.command_id()},
-            {"command", parse_json(plan.command).value_or(Json{})},
+            {"command", planned_command_json(plan)},
             {"match", text(plan.pattern)},
             {"where", text(plan.where)},
             {"rate", number(plan.rate)},

@@ -99,17 +99,31 @@ void add_token_warning(Json& slips, const CampaignPlan& plan, const CommandSende
   }
 }
 
-// Returns nothing if a node did not answer.
+// Returns nothing if a node did not answer. Adds `left_out` to the slips if it evaluates a
+// condition.
 awaitable<std::optional<std::vector<Bytes>>> devices_of_request(const Call* call,
-                                                                const CampaignRequest* request) {
+                                                                const CampaignRequest* request,
+                                                                Json* slips) {
   const CampaignPlan& plan = request->plan;
   if (plan.pattern.empty()) co_return request->devices;
-  std::optional<std::vector<Bytes>> devices =
-      call->campaigns->selections().find(request->selection);
-  if (devices) co_return devices;
+  std::optional<std::vector<Bytes>> kept = call->campaigns->selections().find(request->selection);
+  if (kept) co_return kept;
   auto selecting = select_devices(call->control, plan.pattern, plan.where, campaign_devices_max);
-  devices = co_await std::move(selecting);
-  co_return devices;
+  std::optional<DeviceSelection> selection = co_await std::move(selecting);
+  if (!selection) co_return std::nullopt;
+  if (selection->left_out) (*slips)["left_out"] = *selection->left_out;
+  co_return std::move(selection->ids);
+}
+
+HttpResponse refuse_empty_selection(const Json& slips) {
+  Bytes text = "the campaign selects no device; ";
+  if (const auto left_out = slips.value("left_out", std::uint64_t{0}); left_out != 0) {
+    text += "its condition is unknown for " + std::to_string(left_out) +
+            (left_out == 1 ? " device; " : " devices; ");
+  }
+  text += slips.contains("warnings") ? slips.at("warnings").at(0).get<Bytes>()
+                                     : Bytes{"see GET /v1/devices"};
+  return refuse(409, text);
 }
 
 HttpResponse reply_with_new(const Campaign& campaign, const Json& further, unsigned status) {
@@ -238,7 +252,7 @@ Answer create_campaign(Call call, Campaign campaign, CampaignRequest request) {
   auto checking = find_slips(call.control, &request);
   Json slips = co_await std::move(checking);
   add_token_warning(slips, request.plan, campaign.sender, call.control->wall());
-  auto selecting = devices_of_request(&call, &request);
+  auto selecting = devices_of_request(&call, &request, &slips);
   std::optional<std::vector<Bytes>> devices = co_await std::move(selecting);
   if (!devices) co_return lane_unreachable();
   if (devices->size() > campaign_devices_max)
@@ -254,11 +268,7 @@ Answer create_campaign(Call call, Campaign campaign, CampaignRequest request) {
   if (request.rollout) campaign.rollout = Rollout::begin(*request.rollout, devices->size());
   if (request.is_dry_run)
     co_return reply_to_dry_run(call, std::move(campaign), *devices, std::move(slips));
-  if (devices->empty()) {
-    co_return refuse(409, "the campaign selects no device; " +
-                              (slips.contains("warnings") ? slips["warnings"][0].get<Bytes>()
-                                                          : Bytes{"see GET /v1/devices"}));
-  }
+  if (devices->empty()) co_return refuse_empty_selection(slips);
   if (request.rollout && !request.plan.pattern.empty()) {
     auto ordering = order_for_stages(call.control, std::move(*devices));
     devices = co_await std::move(ordering);

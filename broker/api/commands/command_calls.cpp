@@ -35,7 +35,9 @@ LaneVisitor selector(Bytes pattern, const Bytes& condition_text) {
       if (!check_device(id) || !core.fleet().presence().describe(lane, id)) continue;
       const BytesView owner = device_of_client(core.settings().fleet, id);
       if (owner != id && matches_device(pattern, owner)) continue;  // Its program is no second car.
-      if (filter.matches(core, lane.devices(), id)) answer["ids"].push_back(id);
+      const std::optional<bool> is_selected = filter.test(core, lane.devices(), id);
+      if (!is_selected) answer["left_out"] = answer["left_out"].get<std::uint64_t>() + 1;
+      if (is_selected.value_or(false)) answer["ids"].push_back(id);
     }
   };
 }
@@ -109,7 +111,7 @@ Answer answer_batch(Control* control, Json call) {
     CommandSender sender;
     const Bytes stored = decode_base64(call.value("sender", "")).value_or("");
     if (call.contains("sender") && !storage::decode_row(stored, sender)) co_return not_committed();
-    common.command = new_command(parse_command(call.at("request").get<Bytes>()).value(), sender,
+    common.command = new_command(parse_command(call.at("request").get<Bytes>(), 0).value(), sender,
                                  control->wall(), control->store_now());
   }
   common.command.id = call.at("id").get<Bytes>();
@@ -173,26 +175,29 @@ Answer answer_command_call(Control* control, Json call) {
   const auto text = [&](const char* name) { return call.at(name).get<Bytes>(); };
   if (text("op") == "batch") return answer_batch(control, std::move(call));
   if (text("op") == "select")
-    return visit_lanes(control, call, {{"ids", Json::array()}},
+    return visit_lanes(control, call, {{"ids", Json::array()}, {"left_out", 0u}},
                        selector(text("pattern"), text("condition")));
   // A node of release 0.5.0 requires `scanned`.
   return visit_lanes(control, call, {{"counts", CommandCounts{}.by_state}, {"scanned", 0u}},
                      counter(text("id")));
 }
 
-awaitable<std::optional<std::vector<Bytes>>> select_devices(Control* control, Bytes pattern,
-                                                            Bytes condition, std::size_t limit) {
+awaitable<std::optional<DeviceSelection>> select_devices(Control* control, Bytes pattern,
+                                                         Bytes condition, std::size_t limit) {
   const Json call{{"op", "select"}, {"pattern", pattern}, {"condition", condition}};
-  std::vector<Bytes> ids;
+  DeviceSelection selection;
   for (std::size_t lane = 0; lane < cluster::lane_count; ++lane) {
     auto calling = call_leader(control, lane, call, answer_command_call);
     const std::optional<Json> answer = co_await std::move(calling);
     if (!answer) co_return std::nullopt;
-    for (const Json& id : answer->at("ids")) ids.push_back(id.get<Bytes>());
-    if (ids.size() > limit) co_return ids;
+    for (const Json& id : answer->at("ids")) selection.ids.push_back(id.get<Bytes>());
+    if (!condition.empty())
+      selection.left_out =
+          selection.left_out.value_or(0) + answer->value("left_out", std::uint64_t{0});
+    if (selection.ids.size() > limit) co_return selection;
   }
-  std::ranges::sort(ids);
-  co_return ids;
+  std::ranges::sort(selection.ids);
+  co_return selection;
 }
 
 awaitable<CommandCounts> count_commands(Control* control, Bytes id) {

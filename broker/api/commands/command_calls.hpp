@@ -4,7 +4,7 @@
 // and may have taken effect in part.
 //
 //   op       request                                 answer
-//   select   pattern, condition                      ids
+//   select   pattern, condition                      ids, left_out (not from release 0.5.0)
 //   count    id                                      counts by state, scanned
 //   batch    action, id, request, devices, sender    outcomes: null or [state, at, result] each
 //
@@ -20,10 +20,15 @@ namespace naru::broker {
 
 inline constexpr std::size_t selected_id_bytes = 256;
 
+struct DeviceSelection {
+  std::vector<Bytes> ids;
+  // The number of devices for which the condition is unknown. Empty if none was evaluated.
+  std::optional<std::uint64_t> left_out{};
+};
 // Returns the sorted ids that match the pattern, and whose state satisfies `condition` unless that
 // is empty. Ids that cannot take commands are left out. It stops after more than `limit` ids.
-awaitable<std::optional<std::vector<Bytes>>> select_devices(Control* control, Bytes pattern,
-                                                            Bytes condition, std::size_t limit);
+awaitable<std::optional<DeviceSelection>> select_devices(Control* control, Bytes pattern,
+                                                         Bytes condition, std::size_t limit);
 
 struct CommandCounts {
   std::vector<std::uint64_t> by_state = std::vector<std::uint64_t>(command_state_count);

@@ -5,8 +5,9 @@
 const std::initializer_list<naru::broker::BodySchema> naru::broker::command_schemas{
   {"Guard", "A condition that must hold when a command is delivered", R"(
     condition!str An expression over the device's reported state
-    max_age_s:int The greatest age of each value that the condition reads
-    wait:bool Keep the command queued until the condition holds. Needs `max_age_s`.
+    max_age_s:int The greatest age of each value that the condition reads; 60 by default
+    any_age:bool Accept values of any age. Not with `max_age_s`, `wait` or `for_s`.
+    wait:bool Keep the command queued until the condition holds
     for_s:int For how long the device's reports must show that the condition has held. Needs `wait`.)"},
   {"MappingRequest", "How commands reach devices that speak their own topics", R"(
     match!any The pattern of its devices, or a list of patterns
@@ -156,6 +157,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
     sender:str The caller that created it, as in the audit stream
     token_id:str The id of the sender's token
     totals!{int} The number of devices in each CampaignResultState
+    left_out:int When `where` or `tags` select: the number of devices for which the condition is unknown
     unknown_devices:[str]? Listed ids that match no known device
     warnings:[str] Likely mistakes in the request, such as unknown names, and totals that are not exact
     preview:[str] In a dry run: up to 10 of the devices

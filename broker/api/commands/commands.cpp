@@ -30,6 +30,7 @@ Json listed_command_json(const ListedCommand& command) {
   if (command.guard) json["guard"]["condition"] = command.guard->condition;
   if (command.guard && command.guard->max_age_s != 0)
     json["guard"]["max_age_s"] = command.guard->max_age_s;
+  if (command.guard && command.guard->max_age_s == 0) json["guard"]["any_age"] = true;
   if (command.guard && command.guard->waits) json["guard"]["wait"] = true;
   if (command.guard && command.guard->for_s != 0) json["guard"]["for_s"] = command.guard->for_s;
   return json;

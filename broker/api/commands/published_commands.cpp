@@ -46,7 +46,8 @@ Result<Bytes> body_of_short_form(BytesView name, BytesView payload) {
 // The outcome of a guard discloses the values that it reads, as it does to a limited token.
 Result<void> check_limited_guard(const std::optional<CommandGuard>& guard) {
   if (!guard) return {};
-  if (guard->max_age_s == 0) return Error{Errc::refused, "a guard sent over MQTT needs max_age_s"};
+  if (guard->max_age_s == 0)
+    return Error{Errc::refused, "a guard sent over MQTT cannot have any_age"};
   if (StateCondition::parse(guard->condition)->fields().reads_tags())
     return Error{Errc::refused, "a guard sent over MQTT cannot call tag()"};
   return {};
@@ -113,6 +114,7 @@ Result<HttpRequest> request_of_publish(const PublishedCommand& published) {
       lifetime_left(published, command->expires_s, body.contains("expires_s"));
   if (lifetime_s == 0) return Error{Errc::busy, "the command has expired on its way to the broker"};
   body["expires_s"] = lifetime_s;
+  write_guard_age(body, *command);  // The device's leader may run release 0.5.0.
   if (command->id.empty()) body["id"] = encode_hex(random_bytes(8));
   HttpRequest request = make_request(
       "POST", write_path({"v1", "devices", Bytes{topic.device}, "commands"}), dump(body));

@@ -10,7 +10,6 @@ namespace naru::broker {
 namespace {
 
 constexpr std::uint64_t day_seconds = 86'400, firmware_expires_s = 7 * day_seconds;
-constexpr std::uint64_t firmware_guard_age_s = 60;
 
 void read_stage_sizes(JsonFields& fields, const Json& list, RolloutPlan& plan) {
   constexpr BytesView usage =
@@ -51,7 +50,6 @@ void read_firmware(JsonFields& outer, const Json& object, CampaignRequest& reque
   if (const auto guard = command.find("guard"); guard != command.end() && guard->is_object()) {
     // A car that drives just now should get the update later.
     if (!guard->contains("wait")) (*guard)["wait"] = true;
-    if (!guard->contains("max_age_s")) (*guard)["max_age_s"] = firmware_guard_age_s;
   }
   request.plan.command = dump(command);
   set_firmware_payload(request.plan, image);

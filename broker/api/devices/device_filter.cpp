@@ -47,8 +47,8 @@ bool DeviceFilter::matches_id(BytesView device) const {
   return near.empty() || differs_by_slip(near, device);
 }
 
-bool DeviceFilter::matches(const ShardCore& core, const DeviceTable& devices,
-                           BytesView device) const {
+std::optional<bool> DeviceFilter::test(const ShardCore& core, const DeviceTable& devices,
+                                       BytesView device) const {
   if (selects_all()) return true;
   const Bytes* const tags_row = devices.find({DeviceRowKind::tags, device});
   if (!matches_id(device)) return false;
@@ -66,7 +66,8 @@ bool DeviceFilter::matches(const ShardCore& core, const DeviceTable& devices,
   const Result<DeviceState> state = decode_state(devices.find({DeviceRowKind::state, device}));
   const FixFilter fixes = committed_fixes(devices, device);
   const ConditionContext context{zones_of(core), tags_row, &fixes};
-  return state && condition->check(device, state->reported, context).empty();
+  if (!state) return std::nullopt;
+  return condition->test(device, state->reported, context);
 }
 
 Result<DeviceFilter> parse_device_filter(BytesView target) {

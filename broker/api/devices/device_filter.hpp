@@ -2,7 +2,7 @@
 //
 // DeviceFilter selects devices by their committed tags and state, for the list and for campaigns.
 //
-// A value. matches() runs on the shard of the device's lane.
+// A value. test() and matches() run on the shard of the device's lane.
 #pragma once
 
 #include "broker/api/call/call.hpp"
@@ -21,7 +21,12 @@ struct DeviceFilter {
 
   bool selects_all() const { return tags.empty() && !condition && part.empty() && near.empty(); }
   bool matches_id(BytesView device) const;  // The part of matches() that reads no row.
-  bool matches(const ShardCore& core, const DeviceTable& devices, BytesView device) const;
+  // Returns nothing if the rest matches and the condition is unknown, as with a missing value.
+  std::optional<bool> test(const ShardCore& core, const DeviceTable& devices,
+                           BytesView device) const;
+  bool matches(const ShardCore& core, const DeviceTable& devices, BytesView device) const {
+    return test(core, devices, device).value_or(false);
+  }
 };
 
 inline constexpr std::size_t search_bytes_max = 64;

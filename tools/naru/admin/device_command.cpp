@@ -37,7 +37,8 @@ struct SendOptions {
   std::string group;
   std::string timeout;
   std::string guard;
-  std::uint64_t guard_age_s = 0, guard_for_s = 0;
+  std::optional<std::uint64_t> guard_age_s;  // 0 for any age.
+  std::uint64_t guard_for_s = 0;
   bool guard_waits = false;
   bool wait = false;
   CampaignOptions campaign;
@@ -132,7 +133,8 @@ Result<Json> command_body(const SendOptions& options, Millis expires) {
   body["id"] = options.id.empty() ? broker::encode_hex(broker::random_bytes(8)) : options.id;
   if (!options.group.empty()) body["group"] = options.group;
   if (!options.guard.empty()) body["guard"]["condition"] = options.guard;
-  if (options.guard_age_s != 0) body["guard"]["max_age_s"] = options.guard_age_s;
+  if (options.guard_age_s == 0u) body["guard"]["any_age"] = true;
+  if (const auto age_s = options.guard_age_s.value_or(0)) body["guard"]["max_age_s"] = age_s;
   if (options.guard_waits) body["guard"]["wait"] = true;
   if (options.guard_for_s != 0) body["guard"]["for_s"] = options.guard_for_s;
   for (const std::string* text : {&options.name, &options.id, &options.group, &options.guard}) {
@@ -156,6 +158,16 @@ Result<Json> post_command(ControlClient& broker, const SendOptions& options, con
   }
   return with_repeat_advice(command.error(), "command",
                             "naru cmd list " + options.device + " --open", body);
+}
+
+// A script's log gets each reason. A terminal gets only the one that points to a mistyped name.
+void explain_queued(const Json& command) {
+  if (text_of(command, "state") != "queued") return;
+  const std::string reason =
+      command.contains("queued_reason") ? member_cell(command, "queued_reason") : "";
+  if (output_shape(false) == Shape::aligned && !reason.contains("No mapping")) return;
+  print_error("the command is queued, and expires at " + time_cell(command, "expires_at") +
+              (reason.empty() ? "" : ". " + reason));
 }
 
 Outcome run_send(const Invocation& invocation, const SendOptions& options) {
@@ -191,6 +203,7 @@ Outcome run_send(const Invocation& invocation, const SendOptions& options) {
   Table line{{"", ""}};
   line.add({member_cell(*command, "id"), text_of(*command, "state")});
   print_answer(*command, json, line.text(output_shape(false)));
+  if (!json) explain_queued(*command);
   return ExitCode::done;
 }
 
@@ -275,6 +288,13 @@ Outcome run_cancel(const Invocation& invocation, const CommandOptions& options) 
   return find_member(*answer, "left") == Json(0) ? ExitCode::done : ExitCode::not_done;
 }
 
+// Replaces the argument with its number of seconds, and `any` with 0. Returns the error, if any.
+std::string to_guard_age(std::string& text) {
+  if (text != "any") return to_seconds(text, 1, most_seconds);
+  text = "0";
+  return {};
+}
+
 void add_send(CLI::App& parent, Invocation& invocation) {
   CLI::App* send = parent.add_subcommand("send", "Send a command to a device, or to many");
   const auto options = std::make_shared<SendOptions>();
@@ -296,16 +316,16 @@ void add_send(CLI::App& parent, Invocation& invocation) {
   CLI::Option* const guard = add_nonempty(
       *send, "--guard", "CONDITION", options->guard,
       "Reject the command unless the device's reported state satisfies this at delivery");
-  CLI::Option* const age =
-      send->add_option("--guard-age", options->guard_age_s,
-                       "Also reject it if the values that the guard reads are older than this")
-          ->type_name("DURATION")
-          ->transform(seconds_between(1, most_seconds))
-          ->needs(guard);
+  send->add_option("--guard-age", options->guard_age_s,
+                   "Also reject it if the values that the guard reads are older than this; `any` "
+                   "accepts any age (default: 60s)")
+      ->type_name("DURATION")
+      ->transform(CLI::Validator{to_guard_age, ""})
+      ->needs(guard);
   CLI::Option* const waits =
       send->add_flag("--guard-wait", options->guard_waits,
                      "Keep the command queued until the guard holds, instead of rejecting it")
-          ->needs(age);
+          ->needs(guard);
   send->add_option("--guard-for", options->guard_for_s,
                    "Wait until the device's reports show that the guard has held for this long")
       ->type_name("DURATION")

@@ -133,6 +133,13 @@ void warn_of_unknown_devices(const Json& campaign) {
               "; --dry-run --json lists all of them");
 }
 
+void warn_of_left_out(const Json& campaign) {
+  if (campaign.value("left_out", std::uint64_t{0}) == 0) return;
+  print_error("left out " + count_text(campaign.at("left_out"), "device") +
+              " for which the condition is unknown; to select devices that lack a value, add "
+              "`or FIELD is null` to --where");
+}
+
 // "4 devices: 'car-1', 'car-2', ..."
 std::string preview_text(const Json& dry_run) {
   const auto ids = dry_run.value("preview", std::vector<std::string>{});
@@ -148,6 +155,7 @@ Result<Json> review_and_post(ControlClient& broker, const CampaignOptions& optio
   auto answer = post_campaign(broker, body, reviews);
   if (!answer) return answer;
   warn_of_unknown_devices(*answer);
+  if (!options.where.empty()) warn_of_left_out(*answer);
   print_warnings(*answer);
   if (!reviews || options.is_dry_run) return answer;
   if (answer->contains("warnings") && answer->at("devices") != Json(0)) {
