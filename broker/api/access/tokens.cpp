@@ -57,7 +57,8 @@ awaitable<void> await_limited_end(Call call, SenderFilter sender, bool has_misse
 }
 
 // Adds what the revoked token has left open. After `keep_commands`, it adds nothing if that is
-// known to be nothing. NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
+// known to be nothing.
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
 awaitable<void> add_open_work(Control* control, SenderFilter sender, Json* answer) {
   SentCounts counts{.is_complete = false};
   if (!answer->contains("missing")) {
