@@ -36,8 +36,9 @@ DeviceOutcome judge_own_device(ShardCore& core, BytesView device, BytesView comm
   const Result<DeviceState> stored =
       decode_state(reads_state ? lane.devices().find({DeviceRowKind::state, device}) : nullptr);
   const StateSection nothing;
-  const ConditionContext context{core.settings().fleet.zones.get(),
-                                 lane.devices().find({DeviceRowKind::tags, device})};
+  const ConditionContext context{.zones = core.settings().fleet.zones.get(),
+                                 .tags_row = lane.devices().find({DeviceRowKind::tags, device}),
+                                 .reported_at = stored ? stored->last_report_at() : 0};
   const DeviceEvidence evidence{command, is_device_online(core, device),
                                 stored ? stored->reported : nothing, context,
                                 find_successor(lane.ledger(), command)};

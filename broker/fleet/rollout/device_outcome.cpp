@@ -9,13 +9,23 @@
 namespace naru::broker {
 namespace {
 
-// Only values that were measured after the success count, since the old version goes on reporting
+// Returns how far the time of the device's newest value is behind the arrival of its last report.
+// Its clock may be behind, or count whole seconds.
+WallMillis lag_of_reports(const DeviceEvidence& device) {
+  const WallMillis arrival = device.context.reported_at;
+  WallMillis newest = 0;
+  for (const StateLeaf& leaf : device.reported.leaves()) newest = std::max(newest, leaf.at);
+  return arrival - std::min(arrival, newest);
+}
+
+// Only values that were reported after the success count, since the old version goes on reporting
 // during an installation.
 DeviceOutcome judge_reports(const DeviceEvidence& device, const StateCondition& condition,
                             const StateCondition& negation) {
   using enum RolloutHealth;
   const CommandRow& command = *device.command;
-  const WallMillis ended_at = command.steps.back().at;
+  const WallMillis succeeded_at = command.steps.back().at;
+  const WallMillis ended_at = succeeded_at - std::min(succeeded_at, lag_of_reports(device));
   const auto is_later = [ended_at](const StateLeaf& leaf) { return leaf.at >= ended_at; };
   if (std::ranges::none_of(device.reported.leaves(), is_later))
     return {unconfirmed, "it has not reported since its command succeeded"};

@@ -96,6 +96,23 @@ TEST_CASE("rollout: its record keeps its bytes") {
         "ff0101");
 }
 
+TEST_CASE("rollout: the health of a device does not depend on its clock") {
+  constexpr WallMillis success = 4'000'500;
+  const WallMillis lag = GENERATE(600U, 3'600'000U);
+  CommandRow command;
+  command.steps = {{CommandState::queued, 10}, {CommandState::succeeded, success}};
+  const HealthRule rule = HealthRule::parse("version = 2", 1'000).value();
+  StateSection reported;
+  const auto health_after = [&](BytesView json, WallMillis arrival) {
+    reported.merge(flatten_patch(whole_json(json)).value(), arrival - lag,
+                   StateSection::Order::wins_ties);
+    return judge_device({&command, true, reported, {.reported_at = arrival}}, rule, arrival).health;
+  };
+  CHECK(health_after(R"({"version":1})", success - 100) == unconfirmed);
+  CHECK(health_after(R"({"speed":0})", success + 50) == unconfirmed);
+  CHECK(health_after(R"({"version":2})", success + 100) == healthy);
+}
+
 TEST_CASE("rollout: only reports from its success on decide a device's health") {
   using enum CommandState;
   CommandRow command;
