@@ -43,13 +43,31 @@ def reload(broker):
     naru(broker, "config", "reload")
 
 
-def test_without_any_grant_the_topics_are_ordinary_ones(own_broker, join):
+def test_without_any_grant_a_request_is_refused(own_broker, join, dial):
     client = join(own_broker)
     client.subscribe("$commands/#", 1)
-    for topic in SEND, "$commands/car/state/backend":
-        assert client.publish(topic, b"x", 1, retain=True).code == 0
-        assert client.take().topic == topic
+    for topic in SEND, "$commands/car/send":
+        assert client.publish(topic, b"{}", 1).code == DENIED
+    wait_until(lambda: "has no command_grant" in own_broker.log())
+    dial(own_broker).connect("app", DENIED, will=Will(SEND, b""))
+    assert own_broker.api("POST", "/v1/publish", {"topic": SEND, "payload": "x"})[0] == 403
+    ordinary = "$commands/car/state/backend"
+    assert client.publish(ordinary, b"x", 1, retain=True).code == 0
+    assert client.take().topic == ordinary
     assert commands_of(own_broker, "car") == []
+
+
+def test_without_any_grant_a_bridge_forwards_its_requests(start_broker, join):
+    remote = start_broker()
+    reader = join(remote)
+    reader.subscribe("relayed/#", 1)
+    bridge = f"connection up\naddress 127.0.0.1:{remote.port}\n"
+    topics = "topic car/# out 1 $commands/ relayed/\ntopic $commands/van/# in 1\n"
+    pi = start_broker("", bridge + topics)
+    client = join(pi)
+    assert client.publish("$commands/van/send/unlock", b"", 1).code == DENIED
+    wait_until(lambda: client.publish(SEND, b"", 1).code == 0)
+    assert reader.take(30).topic == "relayed/car/send/unlock"
 
 
 @pytest.mark.parametrize(

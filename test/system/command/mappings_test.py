@@ -114,12 +114,51 @@ def test_without_a_result_a_command_expires(centre, join):
 @pytest.mark.slow
 def test_a_lost_result_delays_the_next_command_and_is_not_replaced_by_its_result(centre, join):
     plug = connect_plug(join, centre)
-    for name in "ab":
-        switch(centre, name)
-    assert [plug.take(30).payload for _ in "ab"] == [b"ON", b"ON"]
+    switch(centre, "a", "OFF")
+    switch(centre, "b")
+    assert [plug.take(30).payload for _ in "ab"] == [b"OFF", b"ON"]
     answer(plug, POWER="ON")
     await_command(centre, "plug", "b", "succeeded")
     assert "no result" in await_command(centre, "plug", "a", "expired")["result"]["reason"]
+    switch(centre, "c", "OFF")
+    plug.take(30)
+    answer(plug, POWER="OFF")
+    await_command(centre, "plug", "c", "succeeded")
+
+
+@pytest.mark.parametrize("late", [{"POWER": "ON"}, {"Command": "Unknown"}], ids=["ok", "failed"])
+def test_a_late_result_does_not_decide_the_next_command(centre, join, late):
+    plug = connect_plug(join, centre)
+    switch(centre, "a", expires_s=2)
+    plug.take(30)
+    await_command(centre, "plug", "a", "expired")
+    switch(centre, "b")
+    plug.take(30)
+    answer(plug, **late)
+    assert [shown(centre, name)["state"] for name in "ab"] == ["expired", "sent"]
+    answer(plug, POWER="ON")
+    await_command(centre, "plug", "b", "succeeded")
+
+
+def test_a_new_connection_has_no_late_results(centre, join):
+    plug = connect_plug(join, centre)
+    switch(centre, "a", expires_s=2)
+    plug.take(30)
+    await_command(centre, "plug", "a", "expired")
+    plug = connect_plug(join, centre)
+    switch(centre, "b")
+    plug.take(30)
+    answer(plug, POWER="ON")
+    await_command(centre, "plug", "b", "succeeded")
+
+
+def test_the_reason_for_an_unmapped_name_lists_the_mapped_ones(centre, join):
+    reason = "No mapping of this device has the command 'of'. Its commands are: power, say."
+    _, command = centre.api("POST", "/v1/devices/plug/commands", {"id": "c", "name": "of"})
+    assert command["queued_reason"] == f"{reason} The device is offline."
+    plug = connect_plug(join, centre)
+    assert shown(centre, "c")["queued_reason"] == reason
+    assert take_commands(plug).take(30).topic.endswith("/commands/c")
 
 
 def test_a_value_is_one_topic_level_and_stays_text_in_a_payload(centre, join):
