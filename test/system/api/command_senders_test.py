@@ -8,6 +8,7 @@ import pytest
 from cluster_actions import lane_of, names_on, number_of
 from command_devices import UNLOCK, await_command, command_events, report, take_commands
 from http_api import ApiClient, client_of, create_token, run_naru, with_api
+from narud_cluster import UnreplicatedCluster
 from narud_server import wait_until
 from raw_mqtt import V5, keep, let_quiet, reconnect
 from replicated_cluster import ReplicatedCluster, await_settled, await_leaders
@@ -62,7 +63,7 @@ def test_a_rotated_token_leaves_its_commands_until_they_are_cancelled(broker):
     old = client_of(broker, "commander", "backend")
     commands = [send(old, f"van{number % 3}") for number in range(5)]
     campaign = schedule(old, "van0", start_at=LATER)
-    revoked = broker.api("DELETE", "/v1/tokens/backend")[1]
+    revoked = broker.api("DELETE", "/v1/tokens/backend?keep_commands=true")[1]
     assert (revoked["open_commands"], revoked["open_campaigns"]) == (5, 1)
     successor = send(client_of(broker, "commander", "backend"), "van0")
 
@@ -83,14 +84,61 @@ def test_a_rotated_token_leaves_its_commands_until_they_are_cancelled(broker):
     assert [row.split("\t")[:2] for row in rows.splitlines()] == [["van0", successor["id"]]]
 
 
-def test_a_revocation_offers_to_cancel(broker):
+@pytest.mark.parametrize("flags", [[], ["--cancel-commands"]])
+def test_naru_cancels_the_commands_of_a_revoked_token_unless_it_keeps_them(broker, flags):
     kept = send(client_of(broker, "commander", "offered"), "bus")
-    done = run_naru(broker, "token", "revoke", "offered")
+    done = run_naru(broker, "token", "revoke", "offered", "--keep-commands")
     assert done.returncode == 0 and "open commands: 1" in done.stderr
     assert f"--sender token:offered --token-id {kept['token_id']}" in done.stderr
     gone = send(client_of(broker, "commander", "offered"), "bus")
-    assert run_naru(broker, "token", "revoke", "offered", "--cancel-commands").returncode == 0
+    done = run_naru(broker, "token", "revoke", "offered", *flags)
+    assert done.returncode == 0 and "cancelled commands: 1, campaigns: 0" in done.stdout
     assert (state_of(broker, kept), state_of(broker, gone)) == ("queued", "cancelled")
+
+
+def test_a_revocation_cancels_commands_and_campaigns_and_pauses_rollouts(broker, join):
+    leaked = client_of(broker, "commander", "leaked")
+    campaign = schedule(leaked, "stolen", start_at=LATER)
+    rollouts = [schedule(leaked, "staged", stages=["100%"], **fields)
+                for fields in ({"id": "staged"}, {"start_at": LATER})]
+    await_listed(broker, "staged", 1)
+    commands = [send(leaked, "stolen"), send(leaked, "stolen", {**UNLOCK, "id": "campaign-staged"})]
+
+    assert broker.api("DELETE", "/v1/tokens/leaked") == (200, {
+        "name": "leaked", "revoked": True,
+        "cancelled": {"commands": 2, "campaigns": 1, "paused_rollouts": 2, "left": 0}})
+    assert [state_of(broker, each) for each in commands] == ["cancelled"] * 2
+    assert [broker.get(f"/v1/campaigns/{each['id']}")["state"]
+            for each in (campaign, *rollouts)] == ["cancelled", "paused", "paused"]
+    car = take_commands(join(broker, V5, "staged"))
+    assert received(car) == []
+    assert broker.api("POST", "/v1/campaigns/staged/resume")[0] == 200
+    assert json.loads(car.take().payload)["id"] == "campaign-staged"
+
+
+def test_the_commands_of_a_limited_token_cannot_be_kept(broker):
+    renter = renter_of(broker, "unkept")
+    assert broker.api("DELETE", "/v1/tokens/unkept?keep_commands=true")[0] == 409
+    assert broker.api("DELETE", "/v1/tokens/unkept?keep_commands=maybe")[0] == 400
+    renter.get("/v1/identity").expect()
+
+
+def test_a_revocation_reports_that_a_node_is_missing(found):
+    nodes = found(UnreplicatedCluster(3, with_api("shards 1"))).nodes
+    records = nodes[0].get("/v1/lanes")["lanes"][lane_of("$records")]["node"]
+    leader = next(node for node in nodes if number_of(node) == records)
+    victim = next(node for node in nodes if node is not leader)
+    [near], [far] = names_on(leader, "near"), names_on(victim, "far")
+    api = client_of(leader, "commander", "leaked")
+    command = send(api, near)
+    schedule(api, far, stages=["100%"])
+    await_listed(leader, far, 1)
+
+    victim.kill9()
+    done = run_naru(leader, "token", "revoke", "leaked")
+    assert done.returncode == 1 and f"--token-id {command['token_id']}" in done.stderr
+    assert state_of(leader, command) == "cancelled"
+    victim.start()
 
 
 @pytest.mark.parametrize("query", ["", "sender=backend", "sender=token:a&token_id="])

@@ -465,7 +465,7 @@ def rotate_token(fleet):
     fleet.create_token(fleet.new_name("token"), fleet.choices.choice(ROLES))
 
 
-def send_and_revoke(fleet, **limits):
+def send_and_revoke(fleet, query="", **limits):
     """Sends a command to an offline car with a new token, and revokes the token."""
     car, name = fleet.pick("car"), fleet.new_name("token")
     fleet.disconnect(fleet.clients[car.name].link)
@@ -478,7 +478,7 @@ def send_and_revoke(fleet, **limits):
         return response.status < 300 and response.json["id"]
 
     car.commands[wait_until(send, PATIENCE_SECONDS, "a command")] = Command(None, "cancelled")
-    fleet.site.call("DELETE", f"/v1/tokens/{name}")
+    fleet.site.call("DELETE", f"/v1/tokens/{name}{query}")
     del fleet.model.tokens[name]
     return name
 
@@ -490,7 +490,8 @@ def end_rental(fleet):
 
 @action()
 def cancel_commands_of_revoked_token(fleet):
-    fleet.site.call("DELETE", f"/v1/commands?sender=token:{send_and_revoke(fleet)}")
+    name = send_and_revoke(fleet, fleet.choices.choice(["", "?keep_commands=true"]))
+    fleet.site.call("DELETE", f"/v1/commands?sender=token:{name}")
 
 
 @action(2)
