@@ -141,7 +141,7 @@ def test_only_a_loss_or_a_slip_is_asked_about(site):
             ("sinks set out --kind http --from spare url=unused", True),
             ("stream delete spare --yes", False),
             ("cmd send car* lock --where status='rented' --start +1h --timeout 1s", False),
-            ("cmd send car* lock --where stauts!='rented'", True)]:
+            ("cmd send car* lock --where coalesce(stauts,'')!='rented'", True)]:
         _, screen = on_terminal(site, "n\n", *line.split())
         assert (QUESTION in screen) == asks, screen
     assert "has the field 'stauts'" in screen and "would go to 1 device: 'car1'" in screen

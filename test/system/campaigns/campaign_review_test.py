@@ -1,10 +1,12 @@
 """What a dry run reports before a campaign starts, and that the start keeps its devices."""
+from urllib.parse import quote
+
 import pytest
 
 from command_devices import UNLOCK, report
 from http_api import run_naru
 
-SLIP = "stauts != 'rented'"
+SLIP = "stauts is null"
 
 
 def post(node, status=200, **fields):
@@ -69,6 +71,19 @@ def test_each_name_that_no_device_has_gets_a_warning(site):
         done = run_naru(site, *words, "--where", SLIP)
         assert (done.returncode, done.stderr.count("has the field 'stauts'")) == (0, 1), done
         assert run_naru(site, *words, "--where", "status != 'rented'").stderr == ""
+
+
+def test_an_unknown_value_selects_nothing(site):
+    where, parked = "status != 'rented'", ["car-00", "car-01", "car-02"]
+    listed = site.get(f"/v1/devices?where={quote(where)}")["devices"]
+    assert sorted(each["id"] for each in listed) == parked
+    campaign = post(site, 201, where=where)
+    assert (devices_of(site, campaign), campaign["left_out"]) == (parked, 1)
+    wider = post(site, dry_run=True, where=f"{where} or status is null")
+    assert (wider["preview"], wider["left_out"]) == ([*parked, "van"], 0)
+    assert "unknown for 12 devices" in post(site, 409, where="load != 0")["error"]
+    done = run_naru(site, "cmd", "send", "*", "lock", "--where", where)
+    assert "left out 1 device" in done.stderr and "or FIELD is null" in done.stderr, done
 
 
 def test_a_condition_that_cannot_work_as_written_gets_a_warning(site):

@@ -172,11 +172,12 @@ def test_a_guard_works_and_discloses_no_value(centre, join):
     kiosk = follow_states(join(centre, **login("kiosk")), "kiosk")
     take_commands(join(centre, V5, "car"))
     report(centre, "car", speed=87)
-    for guard in {"condition": "speed = 0"}, {"condition": "tag('a') = 'b'", "max_age_s": 9}:
+    for guard in {"condition": "speed = 0", "any_age": True}, {"condition": "tag('a') = 'b'"}:
         assert publish_command(kiosk, "car", "c", guard=guard).code == 0x87
-    publish_command(kiosk, "car", "c", guard={"condition": "speed = 0", "max_age_s": 600})
+    publish_command(kiosk, "car", "c", guard={"condition": "speed = 0"})
     assert "87" not in json.dumps(take_state(kiosk, "rejected")["result"])
     assert "87" in commands_of(centre, "car")[0]["result"]["reason"]
+    assert commands_of(centre, "car")[0]["guard"]["max_age_s"] == 60
 
 
 def test_a_grant_with_command_names_has_the_limits_of_such_a_token(centre, join, backend):

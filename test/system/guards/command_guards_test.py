@@ -188,7 +188,7 @@ def test_guards_survive_kill9_and_a_sink_alone_enables_the_stream(start_broker, 
     car = reconnect(broker, dial, V5, "car")
     reply(car, car.take(), "succeeded")
     assert "speed is 20" in reason_of(broker, "car", "fails")
-    assert broker.get("/v1/devices/car/commands/fails")["guard"] == STANDING
+    assert broker.get("/v1/devices/car/commands/fails")["guard"] == {**STANDING, "max_age_s": 60}
     expected = command_events(broker)
     assert (expected[-1]["id"], expected[-1]["state"], len(expected)) == ("holds", "succeeded", 6)
 
