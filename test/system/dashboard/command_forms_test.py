@@ -67,6 +67,22 @@ def test_a_suggestion_keeps_its_guard_and_no_other_payload(site, open_tab):
     assert terms_of(send(site, tab)) == ("open", 2, {**slow, "condition": "speed < 1"}, "doors", 60)
 
 
+def test_a_guard_accepts_any_age_only_on_request(site, open_tab):
+    report(site, "car1", speed=0)
+    tab = open_tab(site).log_in("commander")
+    page = tab.go("fleet/car1")
+    tab.fill(Command="stop", Guard="speed = 0")
+    expect(page.get_by_label("Maximum age")).to_have_attribute("placeholder", "60")
+    assert send(site, tab)["guard"] == {"condition": "speed = 0", "max_age_s": 60}
+    page.get_by_label("Age of values").select_option("Any age")
+    assert send(site, tab)["guard"] == {"condition": "speed = 0", "any_age": True}
+    expect(tab.card("Commands")).to_contain_text("speed = 0, on values of any age")
+    tab.card("Commands").scroll_into_view_if_needed()
+    tab.screenshot("guard-of-any-age")
+    page.get_by_label("If it does not hold").select_option("Wait")
+    assert send(site, tab)["guard"] == {"condition": "speed = 0", "max_age_s": 60, "wait": True}
+
+
 def test_a_name_that_the_device_rejected_is_not_suggested(site, open_tab, join):
     car = take_commands(join(site, V5, "car1"))
     report(site, "car1", speed=80)
@@ -148,6 +164,11 @@ def test_a_campaign_warns_and_reaches_the_confirmed_devices(site, open_tab):
     tab.fill(Only_where="stauts != 'rented'", Guard="status = 'parked'", Group="engine")
     tab.screenshot("campaign-form")
     tab.button("Review and start").click()
+    failure = tab.card("New campaign").get_by_role("alert")
+    expect(failure).to_contain_text("has the field 'stauts'")
+    expect(failure).to_contain_text("unknown for 14 devices")
+    tab.fill(Only_where="stauts is null")
+    tab.button("Review and start").click()
     expect(dialog).to_contain_text("has the field 'stauts'")
     expect(dialog).to_contain_text("car-12 and 4 more")
     tab.screenshot("campaign-warning")
@@ -157,6 +178,12 @@ def test_a_campaign_warns_and_reaches_the_confirmed_devices(site, open_tab):
     tab.button("Review and start").click()
     expect(dialog).to_contain_text("Send to 7 devices?")
     expect(dialog.get_by_role("status")).to_have_count(0)
+    tab.button("Back").click()
+    report(site, "car-new", speed=0)
+    tab.button("Review and start").click()
+    expect(dialog).to_contain_text("Send to 7 devices?")
+    expect(dialog.get_by_role("status")).to_contain_text("unknown for 1 device,")
+    tab.screenshot("campaign-left-out")
     for number in range(7, 11):
         report(site, f"car-{number:02}", status="parked")
     tab.confirm("Start campaign")
@@ -165,7 +192,7 @@ def test_a_campaign_warns_and_reaches_the_confirmed_devices(site, open_tab):
     expect(page.locator(".facts")).to_contain_text("token:")
     [campaign] = site.get("/v1/campaigns")["campaigns"]
     assert campaign["command"] == {"name": "immobilise", "expires_s": 600, "group": "engine",
-                                   "guard": {"condition": "status = 'parked'"}}
+                                   "guard": {"condition": "status = 'parked'", "max_age_s": 60}}
 
 
 def test_a_mapped_device_has_a_button_for_each_of_its_commands(start_broker, open_tab, join):

@@ -252,6 +252,8 @@ def test_an_admin_grants_access_and_reads_the_audit(site, open_tab, join):
     tab.screenshot("access")
     desk.post("/v1/devices/car-50/commands", {"name": "unlock", "expires_s": 3600}).expect(201)
     page.get_by_role("row", name="desk").get_by_role("button", name="Revoke").click()
+    page.get_by_label("Keep its commands").check()
+    tab.screenshot("revoke-token")
     tab.confirm("Revoke")
     desk.get("/v1/identity").expect(401)
     [left] = site.get("/v1/commands?sender=token:desk")["commands"]
@@ -266,6 +268,20 @@ def test_an_admin_grants_access_and_reads_the_audit(site, open_tab, join):
     page.get_by_label("To (").fill("2020-01-01T00:00")
     tab.button("Apply").click()
     expect(tab.card("Records")).to_contain_text("No record matches")
+
+
+def test_revoking_a_token_cancels_its_commands(site, open_tab):
+    token = site.api("POST", "/v1/tokens", {"name": "desk", "role": "commander"})[1]["token"]
+    command = {"id": "c1", "name": "unlock", "expires_s": 3600}
+    ApiClient(site, token).post("/v1/devices/car-50/commands", command).expect(201)
+    tab = open_tab(site).log_in()
+    page = tab.go("access")
+    page.get_by_role("row", name="desk").get_by_role("button", name="Revoke").click()
+    expect(page.get_by_role("dialog")).to_contain_text("commands and campaigns are cancelled")
+    tab.confirm("Revoke")
+    expect(page.locator(".note")).to_have_text("Revoked desk. Cancelled 1 command and 0 campaigns.")
+    tab.screenshot("revoked-token")
+    assert site.get("/v1/devices/car-50/commands/c1")["state"] == "cancelled"
 
 
 def test_held_commands_are_released(site, open_tab, join):
