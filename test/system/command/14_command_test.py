@@ -6,6 +6,8 @@ import time
 import pytest
 
 import bounds
+from command_devices import command_events, take_commands
+from http_api import with_api
 from raw_mqtt import V5, Kind, keep, let_quiet
 from narud_server import let_pass, wait_until
 
@@ -263,6 +265,25 @@ def test_a_cancellation_that_came_too_late_shows_the_outcome(own_broker, car):
     ended = fetch(own_broker, command)
     assert ended["state"] == "cancelled"
     assert ended["result"].items() >= {"state": "succeeded", "result": "open"}.items()
+
+
+@pytest.mark.parametrize("end", ["cancelled", "superseded"])
+def test_each_new_reply_to_a_withdrawn_command_is_an_event(start_broker, join, end):
+    broker = start_broker(with_api())
+    car = take_commands(join(broker, V5, CAR))
+    command = send(broker, group="doors")
+    car.take()
+    await_state(broker, command, "delivered")
+    if end == "cancelled":
+        assert broker.api("DELETE", f"/v1/devices/{CAR}/commands/{command['id']}")[0] == 200
+    else:
+        send(broker, "lock", group="doors")
+    for state in "running", "running", "accepted", "succeeded", "succeeded", "running":
+        reply(car, command, state)
+    events = [each for each in command_events(broker) if each["id"] == command["id"]]
+    assert [(each["version"], each["state"], each["result"]["state"]) for each in events[4:]] == [
+        (5, end, "running"), (6, end, "succeeded")]
+    assert fetch(broker, command)["version"] == 6
 
 
 def test_a_cancelled_command_shows_the_outcome_without_the_state_sent(own_broker, join, version):
