@@ -84,7 +84,6 @@ function ReviewDialog({ dryRun, start, onClose }: Review & { onClose: () => void
           The command <code>{dryRun.command.name}</code> goes to <code>{selectionOf(dryRun)}</code>,
           online or not. A command that a device has received cannot be taken back.
         </p>
-        {leftOutText(dryRun) && <Note tone="plain">{leftOutText(dryRun)}</Note>}
         {preview.length > 0 && (
           <p class="detail">
             {preview.map((id, index) => (
@@ -99,6 +98,7 @@ function ReviewDialog({ dryRun, start, onClose }: Review & { onClose: () => void
           </p>
         )}
         <Facts rows={commandFacts(dryRun)} />
+        {leftOutText(dryRun) && <Note tone="plain">{leftOutText(dryRun)}</Note>}
       </div>
     </ConfirmDialog>
   );
