@@ -60,8 +60,12 @@ bool is_job_in_progress(CommandState state) {
 }
 
 std::uint64_t job_version(const CommandRow& row) {
-  const auto is_counted = [](const auto& step) { return step.state >= CommandState::accepted; };
-  return 1 + static_cast<std::uint64_t>(std::ranges::count_if(row.steps, is_counted));
+  // A withdrawal counts once. Its step repeats for each late update, which the job rejects.
+  const auto is_counted = [](const auto& step) {
+    return step.state >= CommandState::accepted && step.state < CommandState::cancelled;
+  };
+  return (was_withdrawn(row) ? 2 : 1) +
+         static_cast<std::uint64_t>(std::ranges::count_if(row.steps, is_counted));
 }
 
 Bytes job_document(const verdict::Send& send) {

@@ -65,7 +65,7 @@ DeviceOutcome judge_command(const DeviceEvidence& device, const HealthRule& rule
       return {skipped};
     case CommandState::cancelled:
     case CommandState::superseded:
-      return {skipped, {}, has_run || ending_of(command).reported_at.has_value()};
+      return {skipped, {}, has_run || ending_of(command).reported_state >= CommandState::running};
   }
   DeviceOutcome outcome = rule.condition && rule.negation
                               ? judge_reports(device, *rule.condition, *rule.negation)
