@@ -160,12 +160,12 @@ Result<Json> post_command(ControlClient& broker, const SendOptions& options, con
                             "naru cmd list " + options.device + " --open", body);
 }
 
-// A script's log gets each reason. A terminal gets only the one that points to a mistyped name.
+// A terminal gets this line only if something delays the command.
 void explain_queued(const Json& command) {
   if (text_of(command, "state") != "queued") return;
   const std::string reason =
       command.contains("queued_reason") ? member_cell(command, "queued_reason") : "";
-  if (output_shape(false) == Shape::aligned && !reason.contains("No mapping")) return;
+  if (output_shape(false) == Shape::aligned && reason.empty()) return;
   print_error("the command is queued, and expires at " + time_cell(command, "expires_at") +
               (reason.empty() ? "" : ". " + reason));
 }
