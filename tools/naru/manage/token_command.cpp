@@ -18,7 +18,7 @@ namespace {
 struct TokenOptions {
   std::string name, role, devices, commands, groups, from, to;
   std::uint64_t expires_s = 0;
-  bool aws = false, cancels_commands = true;
+  bool aws = false, keeps_commands = false;
 };
 
 Json split_token_names(std::string_view text) {
@@ -97,7 +97,7 @@ void warn_of_open_work(const Json& revoked, const std::string& name) {
 Outcome revoke_token(ControlClient& broker, bool json, const TokenOptions& options) {
   const auto answer = broker.call({.method = "DELETE",
                                    .path = "/v1/tokens/" + percent_encode(options.name) +
-                                           (options.cancels_commands ? "" : "?keep_commands=true"),
+                                           (options.keeps_commands ? "?keep_commands=true" : ""),
                                    .limit = cluster_change_time});
   if (!answer) return with_remedy(answer.error(), "`naru token list` lists them");
   if (json) {
@@ -109,7 +109,7 @@ Outcome revoke_token(ControlClient& broker, bool json, const TokenOptions& optio
   warn_of_unreached_nodes(broker, *answer);
   if (!answer->contains("open_commands")) return ExitCode::done;
   warn_of_open_work(*answer, options.name);
-  return options.cancels_commands ? ExitCode::not_done : ExitCode::done;
+  return options.keeps_commands ? ExitCode::done : ExitCode::not_done;
 }
 
 }  // namespace
@@ -150,9 +150,12 @@ void add_token_command(CLI::App& app, Invocation& invocation) {
                                      {"revoke", "Revoke a token, and cancel its open commands",
                                       "token revoke depot", with_options(revoke_token, options)});
   add_required(revoke, "name", options->name, "Name of the token");
-  revoke.add_flag(
-      "--cancel-commands,!--keep-commands", options->cancels_commands,
-      "Cancel its commands and campaigns and pause its rollouts (default), or keep all");
+  CLI::Option* const keep =
+      revoke.add_flag("--keep-commands", options->keeps_commands,
+                      "Keep its commands, campaigns and rollouts, as for a rotation");
+  revoke.add_flag("--cancel-commands")
+      ->description("Cancel its commands and campaigns, and pause its rollouts (default)")
+      ->excludes(keep);
 }
 
 }  // namespace naru::tools
