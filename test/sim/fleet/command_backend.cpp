@@ -143,7 +143,8 @@ bool CommandBackend::take_answer(SentCommand& command, const Reply& reply, WallM
       entry->state == CommandState::rejected)
     world_.count("guarded commands refused");
   if (entry->late_state) world_.count("replies after a withdrawal");
-  if (is_settled && command.replied_at != no_event && entry->has_own_result)
+  if (command.replied_at != no_event && entry->has_own_result &&
+      entry->late_state.value_or(entry->state) == command.replies.back())
     check_event(book_, command);
   command.ending = entry->state;
   command.ended_at = std::min(command.ended_at, world_.wall());

@@ -119,7 +119,7 @@ class FleetCommands final : public Part {
   }
 
   void plan_regularly(CommandTarget& target) {
-    book_.after(rng_.below(4 * day_ms), [this, &target] {
+    book_.after(rng_.below(2 * day_ms), [this, &target] {
       if (world_.is_calm()) return;
       plan(target, world_.wall());
       if (rng_.chance(0.5)) plan(target, world_.wall() + rng_.below(10'000));

@@ -4,7 +4,8 @@
 // behind another program". The lamp drops off its radio network now and then.
 //
 // With `late-answers`, the lamp stalls and then answers in order, and the mapping cannot see which
-// command an answer is for. Around a fault it can, since answers are then lost.
+// command an answer is for. Around a fault it can, since answers are then lost. So it can after a
+// change of leader, since only the leader's memory has the commands whose answers are owed.
 #include <nlohmann/json.hpp>
 
 #include "broker/fleet/mapping/mapping.hpp"
@@ -16,7 +17,7 @@ namespace {
 
 // The guide says "about a second". The broker asks the program's lane once in each second.
 constexpr WallMillis presence_delay_max = 4'000;
-constexpr WallMillis lamp_stall_max = 20'000;
+constexpr WallMillis lamp_stall_max = 30'000;
 constexpr WallMillis owed_answer_time = 3 * minute_ms;  // The broker waits for two.
 
 class MappedFirmware final : public Firmware {
@@ -39,15 +40,26 @@ class MappedFirmware final : public Firmware {
     if (!is_online_) target_.unreachable_at = book_.world.wall();
     if (!client_.is_connected()) changed_at_ = book_.world.wall();
     if (book_.world.is_calm() && !is_online_) change();
+    if (const Server* const leader = find_leader(); std::exchange(leader_, leader) != leader)
+      moved_at_ = book_.world.wall();
   }
 
  private:
+  const Server* find_leader() const {
+    const cluster::LaneId lane = cluster::lane_of(target_.id);
+    for (const Server* const server : book_.world.servers()) {
+      SimNode* const node = server->node();
+      if (node != nullptr && node->shard(lane % node->shards()).tenure(lane) != 0) return server;
+    }
+    return nullptr;
+  }
+
   void answer_in_order(SentCommand& command) {
     const WallMillis now = book_.world.wall();
     if (now < answers_at_) {
       book_.world.count("mapped commands behind a late answer");
     } else {
-      answers_at_ = now + (rng_.chance(0.5) ? rng_.below(lamp_stall_max) : 0);
+      answers_at_ = now + (rng_.chance(0.8) ? rng_.below(lamp_stall_max) : 0);
       for (WallMillis time = now; time < answers_at_; time += 1'000) book_.at(time, [] {});
     }
     if (command.receipts.size() > 1) return;
@@ -101,7 +113,7 @@ class MappedFirmware final : public Firmware {
   std::optional<MqttClient::Outgoing> make_reply(const SentCommand& command,
                                                  CommandState state) const override {
     if (state != CommandState::succeeded && state != CommandState::failed) return std::nullopt;
-    const WallMillis fault_at = std::max(target_.unreachable_at, book_.troubled_at());
+    const WallMillis fault_at = std::max({target_.unreachable_at, book_.troubled_at(), moved_at_});
     const bool hides_id = stalls_ && fault_at + owed_answer_time < command.receipts.front();
     const broker::Json answer{{"of", command.id},  // Only for the checkers.
                               {"id", hides_id ? "any" : command.id},
@@ -111,7 +123,9 @@ class MappedFirmware final : public Firmware {
 
   const Bytes topic_;
   const bool stalls_;
-  WallMillis answers_at_ = 0;  // The end of the last stall.
+  WallMillis answers_at_ = 0;       // The end of the last stall.
+  const Server* leader_ = nullptr;  // Of the lamp's lane.
+  WallMillis moved_at_ = 0;         // When that last changed.
   bool is_online_ = false;
   std::uint64_t changes_ = 0;
   WallMillis announced_at_ = no_event;  // The PUBACK of the message about the last change.
