@@ -83,7 +83,7 @@ def test_sub_escapes_for_a_terminal_and_is_exact_in_a_pipe(marked, join):
 def test_a_sent_command_has_a_tab_only_in_a_pipe(own_broker):
     naru = [naru_binary(), "--socket", own_broker.api_socket]
     send = [*naru, "cmd", "send", "car", "unlock", "--id", "c"]
-    assert on_terminal(send).endswith(b"c  queued\n")
+    assert b"\nc  queued\n" in on_terminal(send)
     assert b"c\tqueued\n" in in_pipe(send)
 
 

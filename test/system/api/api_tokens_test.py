@@ -111,7 +111,7 @@ def test_revocation_ends_a_long_poll_an_event_stream_and_a_connection(broker, jo
         car.publish("vehicles/car1/telemetry", b"before", 1)
         assert events.next_json()["payload"] == "before"
 
-        assert broker.api("DELETE", "/v1/tokens/reader")[0] == 200
+        assert broker.api("DELETE", "/v1/tokens/reader?keep_commands=true")[0] == 200
         car.publish("vehicles/car1/telemetry", b"after", 1)
         assert list(events) == []
         assert api.receive(poll).expect(201)["state"] == "queued"

@@ -269,7 +269,10 @@ def test_late_telemetry_never_overwrites_newer_values(api, broker, join):
     assert send(car, ts=base + 10**8, speed=2) == {"speed": 2}
     assert send(car, speed=3) == {"speed": 3}
     api.patch(path, {"reported": {"speed": 4}}).expect()
-    assert send(car, ts=base + 20, speed=5) == {"speed": 4}
+    # Values that were dated by their arrival give way only to the device's newest time.
+    assert send(car, ts=base + 20, speed=5) == {"speed": 5}
+    api.patch(path, {"reported": {"speed": 4}}).expect()
+    assert send(car, ts=base + 19, speed=6) == {"speed": 4}
 
 
 def test_rules_convert_payloads_and_make_dead_letters(api, broker, join):

@@ -18,7 +18,7 @@ from tracker_examples import CARS, EXAMPLES, MEASURED_AT, UNTIMED, messages
 
 MARKER = "renter-marker"
 DEPOT = {"type": "Polygon", "coordinates": [[[1, 1], [2, 1], [2, 2], [1, 2], [1, 1]]]}
-IN_DEPOT = {"condition": "in_zone('depot')"}
+IN_DEPOT = {"condition": "in_zone('depot')", "any_age": True}
 TIMED_STATE = DEFAULT_SECTIONS + STATE_RULE + "time at\n\nstream commands\n"
 CONFIGS = [
     *sorted(EXAMPLES.glob("*.conf")),

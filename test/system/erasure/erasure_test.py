@@ -164,7 +164,8 @@ def test_a_range_spares_other_times_and_readers_lose_nothing(start_broker, join,
     report(car, NEIGHBOR, KEPT)
     end = now()
     car.ping()
-    report(car, CAR, KEPT, speed=0)
+    stopped_at = now()
+    report(car, CAR, KEPT, speed=0, ts=stopped_at)
     now()  # The erasure also takes the values that arrived in the millisecond of an erased record.
     car.ping()
     report(car, CAR, SECRET, ts=end - 1)  # A late upload.
@@ -175,7 +176,7 @@ def test_a_range_spares_other_times_and_readers_lose_nothing(start_broker, join,
     erase(node, query=f"?from={start}&to={end}")
     car.ping()
     assert node.get(f"/v1/devices/{CAR}/state")["reported"] == {
-        "model": "van", "note": KEPT, "speed": 0}
+        "model": "van", "note": KEPT, "speed": 0, "ts": stopped_at}
     assert of_key(node, CAR, "trips") == []
     assert [KEPT in each["payload"] for each in node.records("dead-letter")] == [True]
     notes = node.get(f"/v1/devices/{CAR}/history?signals=note")["signals"]["note"]

@@ -107,6 +107,7 @@ def test_a_value_that_cannot_be_computed_spoils_the_old_one(broker, car, mps):
 
 
 def test_ordinary_reports_spoil_nothing(broker, car):
+    publish(car, "timed/CAR", {"speed": 0, "ts": time.time()})
     publish(car, "timed/CAR", {"kind": "log", "speed": 90})
     publish(car, "timed/CAR", {"speed": 90, "ts": time.time() - 3600})
     publish(car, "$state/CAR/update", {"desired": {"a": 1}, "version": 9})
@@ -192,6 +193,7 @@ def test_an_empty_object_spoils_the_value_in_its_place(broker, car, speed):
 
 
 def test_a_report_that_loses_by_a_moment_spoils_what_it_contradicts(broker, car):
+    publish(car, "timed/CAR", {"speed": 0, "gear": "P", "ts": time.time()})
     stored = broker.get(f"/v1/devices/{car.client_id}/state")["metadata"]["reported"]["speed"]
     publish(car, "timed/CAR", {"speed": 90, "gear": "P", "ts": (stored - 1) // 1000})
     assert "speed is not known" in verdict(broker, car)

@@ -27,7 +27,7 @@ def play(start_broker, join):
 
 def expect_guard(broker, car, condition, state):
     command = uuid.uuid4().hex
-    send_command(broker, car.id, command, guard={"condition": condition})
+    send_command(broker, car.id, command, guard={"condition": condition, "any_age": True})
     await_command(broker, car.id, command, state)
 
 
