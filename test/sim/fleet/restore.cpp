@@ -70,8 +70,11 @@ class Restores final : public Part {
 
   void restore() {
     if (world_.is_calm()) return;
-    // Offsets jump to a number that is taken from the clock, so the operator checks it first.
-    if (is_joining_ || !world_.servers().front()->machine.is_clock_synchronized)
+    // Offsets jump to a number that is taken from the clock, so the operator checks it first. A
+    // machine whose disk is full can lose NTP's correction when it stops; see wrong_clock.cpp.
+    const Server& first = *world_.servers().front();
+    if (is_joining_ || !first.machine.is_clock_synchronized ||
+        (world_.has("wrong-clock") && first.is_disk_full()))
       return plan(Phase::restore, hour_ms);
     const WallMillis downtime = rng_.below(rng_.chance(0.5) ? 3 * hour_ms : minute_ms);
     backup_->restore(Millis{downtime}, rng_);
