@@ -15,7 +15,7 @@ WillVerdict check_will(FrontContext& context, Authorizer& authorizer, const Conn
                        std::optional<mqtt::Will>& will) {
   using mqtt::ReasonCode;
   constexpr auto publish = Denial::Kind::publish;
-  const WillVerdict not_authorized{ReasonCode::not_authorized, {}};
+  WillVerdict not_authorized{ReasonCode::not_authorized, {}};
   if (!will) return {};
   const ShardSettings& settings = context.settings;
   const BytesView topic = will->topic;

@@ -118,7 +118,7 @@ def test_the_order_by_queue_depth_follows_changes_between_listings(start_broker,
 
     # No car acknowledges, so each message stays in its queue.
     for counts in (1, 2, 3, 0, 2, 0), (4, 0, 0, 6, 2, 1), (0, 6, 0, 0, 0, 8):
-        for device, count in zip(ids, counts):
+        for device, count in zip(ids, counts, strict=True):
             for _ in range(count):
                 sender.publish(f"orders/{device}", b"x", 1)
             depths[device] += count
