@@ -26,6 +26,9 @@ std::optional<double> find_usual_time(BytesView payload, const LocalTime& local)
     for (std::size_t i = 0; i < all.size(); ++i) all[i] = {Bytes{usual_time_names[i]}};
     return all;
   }();
+  // A search for the names saves most reports without a time the scan.
+  const auto occurs = [payload](BytesView name) { return payload.contains(name); };
+  if (std::ranges::none_of(usual_time_names, occurs)) return std::nullopt;
   std::array<JsonSpan, usual_time_names.size()> found;
   Result<Bytes> repaired;
   if (!scan_device_json(payload, paths, found, repaired)) return std::nullopt;
