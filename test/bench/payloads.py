@@ -63,21 +63,15 @@ def rules(name, lines):
     )
 
 
-def cpu_micros(broker):
-    """Server.cpu_seconds() counts ticks of 10 ms, which is too coarse for a round."""
-    threads = pathlib.Path(f"/proc/{broker.process.pid}/task").glob("*/schedstat")
-    return sum(int(each.read_text().split()[0]) for each in threads) / 1000
-
-
 def measure(broker, client, topic, payloads):
     """Returns the microseconds of CPU for each payload."""
-    before = cpu_micros(broker)
+    before = broker.cpu_seconds()
     for first in range(0, len(payloads), WINDOW):
         window = payloads[first : first + WINDOW]
         client.send(b"".join(publish_packet(topic, each, 1, i) for i, each in enumerate(window, 1)))
         for _ in window:
             client.expect(Kind.PUBACK)
-    return (cpu_micros(broker) - before) / len(payloads)
+    return (broker.cpu_seconds() - before) * 1e6 / len(payloads)
 
 
 def run(stack, rounds):

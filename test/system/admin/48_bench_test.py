@@ -59,7 +59,6 @@ def test_pairs_are_as_many_as_one_of_both_numbers_says(broker):
 
 def test_mixed_filters(broker):
     before = broker.cpu_seconds()
-    # Enough messages for several of the kernel's clock ticks, in which it counts CPU time.
     told = bench(broker.port, "mixed", "--publishers", 25, "--subscribers", 30, "--filters", 40,
                  "-n", 20_000, "--pid", broker.process.pid)
     assert_flawless(told)

@@ -134,6 +134,8 @@ def test_only_a_drain_that_lacks_a_node_is_blocked(start_named):
     for node in nodes:
         assert "blocked" not in naru(node, "drain")
         naru(node, "drain", "--undo")
+        wait_until(lambda: not any(each.status()["cluster"]["drained"] for each in nodes), 30,
+                   "the end of the drain on all nodes")
         await_settled(nodes)
 
     assert first.terminate() == 0

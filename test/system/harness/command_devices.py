@@ -30,10 +30,11 @@ def send_command(broker, device, command_id, **fields):
 
 
 def await_command(broker, device, command_id, state):
-    """Waits until the command is in this state, and returns the command."""
+    """Waits until the command exists and is in this state, and returns the command."""
     def in_state():
-        command = broker.get(f"/v1/devices/{device}/commands/{command_id}")
-        return command if command["state"] == state else None
+        status, command = broker.api("GET", f"/v1/devices/{device}/commands/{command_id}")
+        assert status in (200, 404), command  # A campaign creates its commands after its answer.
+        return command if status == 200 and command["state"] == state else None
     return wait_until(in_state, 30, f"the state {state} of {device}'s command {command_id}")
 
 

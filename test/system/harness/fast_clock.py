@@ -3,7 +3,6 @@
 import mmap
 import re
 import subprocess
-import time
 
 from narud_server import ROOT
 
@@ -85,7 +84,6 @@ class FastClock:
 
 def cpu_milliseconds(server, action):
     """Returns the processor time that the server's process uses during action()."""
-    clock = ~server.process.pid << 3 | 2  # As clock_getcpuclockid(3) makes it.
-    before = time.clock_gettime(clock)
+    before = server.cpu_seconds()
     action()
-    return (time.clock_gettime(clock) - before) * 1000
+    return (server.cpu_seconds() - before) * 1000

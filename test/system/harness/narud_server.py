@@ -74,8 +74,7 @@ def slow_acl(directory):
 
 
 def cpu_seconds_of(pid):
-    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+    return time.clock_gettime(~pid << 3 | 2)  # The id that clock_getcpuclockid() returns on Linux.
 
 
 def wait_until(condition, deadline=10.0, what="the condition"):
