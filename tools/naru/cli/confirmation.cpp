@@ -33,18 +33,20 @@ bool is_typed() {
   return getpgid(command) == command;
 }
 
+// Asks on stderr, and names the broker's context. Returns true only for the answer "y" or "yes".
+// REQUIRES: is_typed_on_terminal().
+bool ask_to_continue(const ControlClient& broker) {
+  if (!broker.context().empty()) std::cerr << "Context '" << broker.context() << "': ";
+  std::cerr << "Continue? [y/N] " << std::flush;
+  std::string answer;
+  if (!std::getline(std::cin, answer)) std::cerr << '\n';
+  return answer == "y" || answer == "Y" || answer == "yes";
+}
+
 }  // namespace
 
 bool is_typed_on_terminal() {
   return isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1 && is_typed();
-}
-
-bool ask_yes_or_no(const ControlClient& broker, const std::string& question) {
-  if (!broker.context().empty()) std::cerr << "Context '" << broker.context() << "': ";
-  std::cerr << printable(question) << " [y/N] " << std::flush;
-  std::string answer;
-  if (!std::getline(std::cin, answer)) std::cerr << '\n';
-  return answer == "y" || answer == "Y" || answer == "yes";
 }
 
 void Confirmation::add_flag(CLI::App& command) {
@@ -64,7 +66,7 @@ Result<void> Confirmation::require(const ControlClient& broker,
   if (!is_typed_on_terminal())
     return Error{Errc::refused, consequence + "; nothing was done without --yes"};
   print_error(consequence);
-  if (!ask_yes_or_no(broker, "Continue?")) return Error{Errc::refused, "nothing was done"};
+  if (!ask_to_continue(broker)) return Error{Errc::refused, "nothing was done"};
   return {};
 }
 

@@ -22,10 +22,6 @@ class ControlClient;
 // Returns true if a person has typed this command at a prompt.
 bool is_typed_on_terminal();
 
-// Asks on stderr, and names the broker's context. Returns true only for the answer "y" or "yes".
-// REQUIRES: is_typed_on_terminal().
-bool ask_yes_or_no(const ControlClient& broker, const std::string& question);
-
 class Confirmation {
  public:
   // What a command does without --yes if it may not ask.
