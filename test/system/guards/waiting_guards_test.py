@@ -155,7 +155,8 @@ def test_the_limits_of_waiting(broker):
     def post(guard):
         status, answer = broker.api("POST", "/v1/devices/full/commands", {**UNLOCK, "guard": guard})
         return status, answer.get("error")
-    assert post({"condition": "speed = 0", "wait": True, "any_age": True})[0] == 400
+    assert post({"condition": "speed = 0", "wait": True, "any_age": True}) == (
+        400, "guard: any_age cannot be combined with max_age_s, wait or for_s")
     assert post({**PARKED, "wait": "yes"})[0] == 400
     assert post({**PARKED, "wait": False, "for_s": 60}) == (400, "guard: for_s needs wait")
     assert post({**PARKED, "for_s": 86_401})[0] == 400

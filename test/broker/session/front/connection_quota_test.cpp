@@ -75,8 +75,8 @@ TEST_CASE("New connections have a rate, all of them and those of an address", "[
   CHECK(quota.open() == 3);
   quota.gone(1);
   quota.gone(2);
-  CHECK(kind_of(quota.admit(4, "a", start + Millis{400})) ==
-        Kind::address_rate);  // Going is no refund.
+  // A closed connection does not return its token to the bucket.
+  CHECK(kind_of(quota.admit(4, "a", start + Millis{400})) == Kind::address_rate);
   CHECK(quota.admit(4, "a", start + Millis{500}) == Refusal{});
   for (int second = 2; second < 10; ++second) {  // Longer than a place is kept.
     const Instant now = start + Seconds{second};
