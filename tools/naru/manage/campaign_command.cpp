@@ -8,16 +8,15 @@
 #include <CLI/CLI.hpp>
 
 #include "broker/text/csv_table.hpp"
-#include "broker/text/device_ids.hpp"
 #include "storage/base/options.hpp"
 #include "tools/naru/cli/absence.hpp"
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
-#include "tools/naru/cli/file_argument.hpp"
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/time_argument.hpp"
 #include "tools/naru/cli/unknown_outcome.hpp"
+#include "tools/naru/manage/device_list.hpp"
 #include "tools/naru/manage/record_loss.hpp"
 #include "tools/naru/manage/tags_command.hpp"
 
@@ -101,14 +100,6 @@ Outcome follow_campaign(ControlClient& broker, Json campaign, bool json, Instant
     absence.over();
     campaign = std::move(*next);
   }
-}
-
-Result<Json> read_device_list(const std::string& path) {
-  const auto text = read_file(path);
-  if (!text) return text.error();
-  const auto ids = broker::parse_device_ids(*text);
-  if (!ids) return Error{Errc::invalid, path + ": " + ids.error().text};
-  return Json(*ids);
 }
 
 Result<Json> post_campaign(ControlClient& broker, Json& body, bool is_dry_run) {
