@@ -143,7 +143,13 @@ Result<std::optional<StreamCursor>> parse_until(BytesView stream, BytesView body
 // opposite setting, or 0.
 awaitable<WallMillis> spread_switch(Call call, storage::RuleSwitch turned, Json* answer) {
   Bytes target = write_path(call.request.path) + "?changed_at=" + std::to_string(turned.changed_at);
-  auto telling = ask_others(call.control, make_request("POST", std::move(target)));
+  HttpRequest request = make_request("POST", std::move(target));
+  // A member without lanes applies rules too. With replication, lane_leaders includes that member,
+  // and excuses a witness that lacks the rule.
+  const Audience audience =
+      call.control->replication() ? Audience::lane_leaders : Audience::every_member;
+  if (audience == Audience::every_member) set_parameter(request, "local", "true");
+  auto telling = ask_others(call.control, std::move(request), audience);
   const OtherNodes others = co_await std::move(telling);
   if (!others.silent.empty()) (*answer)["missing"] = others.silent;
   WallMillis newest = 0;
@@ -226,9 +232,11 @@ awaitable<bool> follow_rules(Control* control) {
 
 // GET /v1/rules
 Answer list_rules(Call call) {
+  // Peers follow `enabled` and `changed_at`, so both come from the same switch. The switches are
+  // read first, so that they are in effect once every shard has answered.
+  const std::vector<storage::RuleSwitch> switches = call.control->facts().rule_switches;
   auto asking = ask_rules(call.control);
   const std::vector<RuleTotals> rules = co_await std::move(asking);
-  const std::vector<storage::RuleSwitch> switches = call.control->facts().rule_switches;
   Json body;
   Json& list = body["rules"] = Json::array();
   for (const RuleTotals& each : rules) {
@@ -245,7 +253,7 @@ Answer list_rules(Call call) {
     json["lookup_misses"] = each.counts.lookup_misses;
     json["odd_fields"] = each.counts.odd_fields;
     json["unknown_fields"] = each.counts.unknown_fields;
-    json["enabled"] = each.enabled;
+    json["enabled"] = turned == switches.end() || turned->enabled;
     json["changed_at"] = turned != switches.end() ? Json(turned->changed_at) : Json(nullptr);
     json = with_definition_problem(std::move(json), *call.control, storage::rule_kind, each.name);
   }

@@ -161,23 +161,41 @@ awaitable<bool> NodeControl::use_definitions(std::shared_ptr<const storage::Defi
   co_return !reloader_.stored_definitions().must_rewrite();
 }
 
+// Switches run one at a time. The same switch can arrive twice, in a request and through
+// follow_rules(), and neither caller may continue before it is in effect.
 awaitable<std::optional<storage::RuleSwitch>> NodeControl::switch_rule(storage::RuleSwitch wanted) {
-  RuleBook::Switches before = rules_.switches();
-  if (!rules_.turn(wanted, wall())) co_return wanted;
-  const Bytes row = storage::encode_row(storage::RuleSwitchesRow{rules_.switches()});
+  if (std::exchange(is_switching_, true)) {
+    auto waiting = wait_for([this](const Finish& finish) { waiting_switches_.push_back(finish); });
+    co_await std::move(waiting);
+  }
+  auto committing = commit_switch(std::move(wanted));
+  std::optional<storage::RuleSwitch> in_force = co_await std::move(committing);
+  is_switching_ = !waiting_switches_.empty();
+  if (is_switching_) {
+    waiting_switches_.front()(true);
+    waiting_switches_.pop_front();
+  }
+  co_return in_force;
+}
+
+awaitable<std::optional<storage::RuleSwitch>> NodeControl::commit_switch(
+    storage::RuleSwitch wanted) {
+  std::optional<RuleBook::Switches> switches = rules_.prepare_switch(wanted, wall());
+  if (!switches) co_return wanted;
+  const Bytes row = storage::encode_row(storage::RuleSwitchesRow{*switches});
   auto committing = commit(0, [row](ShardCore& core, std::uint64_t request) {
     core.lanes().put_meta(storage::rule_switches_key, row, request);
     return true;
   });
   const bool is_committed = co_await std::move(committing);
-  if (!is_committed) {
-    rules_.use(std::move(before));
-    co_return std::nullopt;
-  }
+  if (!is_committed) co_return std::nullopt;
+  // Not before the commit: other threads distribute the RuleBook's snapshots, and peers follow it.
+  rules_.use(std::move(*switches));
+  // Without a suspension, so that a request that sees the switch reaches each shard after it.
+  post_to_all(shards_, [rules = rules_.snapshot()](ShardCore& core) { core.use_rules(rules); });
   log(Severity::notice, wanted.enabled ? "rule_enabled" : "rule_disabled", {{"rule", wanted.rule}});
-  auto switching =
-      run_on_all([rules = rules_.snapshot()](ShardCore& core) { core.use_rules(rules); });
-  co_await std::move(switching);
+  auto applying = run_on_all([](ShardCore&) {});
+  co_await std::move(applying);
   co_return wanted;
 }
 

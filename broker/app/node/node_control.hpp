@@ -6,6 +6,8 @@
 // Called on shard 0. Owned by Node.
 #pragma once
 
+#include <deque>
+
 #include "broker/api/call/control.hpp"
 #include "broker/app/node/backup_source.hpp"
 #include "broker/app/node/node_status.hpp"
@@ -83,6 +85,8 @@ class NodeControl final : public Control {
   awaitable<void> run_on(boost::asio::thread_pool* pool, std::function<void()> work);
   awaitable<Result<void>> run_file_work(std::function<Result<void>()> work);
   awaitable<void> run_on_all(std::function<void(ShardCore&)> f);
+  // Stores the switch, and then applies it on every shard. REQUIRES: no other switch is running.
+  awaitable<std::optional<storage::RuleSwitch>> commit_switch(storage::RuleSwitch wanted);
 
   const NodeStatus& node_;
   const Shards& shards_;
@@ -90,6 +94,9 @@ class NodeControl final : public Control {
   Sinks& sinks_;
   Reloader& reloader_;
   BackupWatch& backups_;
+  // Set when a rule switch begins; cleared when it has ended and no other one waits.
+  bool is_switching_ = false;
+  std::deque<Finish> waiting_switches_;  // Oldest first.
   BackupSource backup_source_{*this, node_, std::bind_front(&NodeControl::run_file_work, this)};
 };
 

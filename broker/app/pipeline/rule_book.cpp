@@ -196,11 +196,11 @@ RuleBook::Switches RuleBook::switches() const {
   return switches_;
 }
 
-bool RuleBook::turn(storage::RuleSwitch& wanted, WallMillis now) {
-  const std::lock_guard lock{mutex_};
-  auto last = std::ranges::find(switches_, wanted.rule, &storage::RuleSwitch::rule);
-  if (last == switches_.end())
-    last = switches_.insert(last, storage::RuleSwitch{wanted.rule, true, 0});
+std::optional<RuleBook::Switches> RuleBook::prepare_switch(storage::RuleSwitch& wanted,
+                                                           WallMillis now) const {
+  Switches all = switches();
+  auto last = std::ranges::find(all, wanted.rule, &storage::RuleSwitch::rule);
+  if (last == all.end()) last = all.insert(last, storage::RuleSwitch{wanted.rule, true, 0});
   // Earlier releases stored any time that a client gave. No change could follow the largest one, so
   // a time that no clock shows counts as the oldest.
   const auto order_of = [now](WallMillis at) {
@@ -210,10 +210,10 @@ bool RuleBook::turn(storage::RuleSwitch& wanted, WallMillis now) {
   if (wanted.changed_at == 0) wanted.changed_at = std::max(now, order_of(last->changed_at) + 1);
   if (order_of(wanted.changed_at) <= order_of(last->changed_at)) {
     wanted = *last;
-    return false;
+    return std::nullopt;
   }
   *last = wanted;
-  return true;
+  return all;
 }
 
 }  // namespace naru::broker

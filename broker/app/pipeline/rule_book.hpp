@@ -14,6 +14,7 @@
 #include <filesystem>
 #include <functional>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -65,9 +66,10 @@ class RuleBook {
   using Switches = std::vector<storage::RuleSwitch>;  // Also of rules that are not there now.
   void use(Switches switches);
   Switches switches() const;
-  // changed_at 0: now, and later than the last change in any case. Returns false if the last
-  // change is newer, and sets the argument to that change.
-  bool turn(storage::RuleSwitch& wanted, WallMillis now);
+  // Returns the switches with `wanted` among them, for use(), and changes nothing. A changed_at of
+  // 0 becomes now, and later than the last change in any case. Returns nothing if the last change
+  // is not older, and sets `wanted` to that change.
+  std::optional<Switches> prepare_switch(storage::RuleSwitch& wanted, WallMillis now) const;
 
  private:
   static bool refresh(Entry& entry);

@@ -2,12 +2,15 @@
 import json
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor, as_completed
 
 import pytest
 
 import bounds
+from narud_cluster import Cluster
 from narud_server import let_pass, naru_binary, wait_until
 from replicated_cluster import await_leaders, await_settled
+from slow_disk import allow_slow_disks, delay_syncs
 
 RULES = """
 stream reports
@@ -115,6 +118,61 @@ def test_every_node_of_a_cluster_follows(cluster, is_replicated, join):
     report(3)
     wait_until(lambda: len(values(nodes[1], "reports")) == 3, 20, "the records")
     assert values(nodes[1], "reports") == [3, 3, 3]
+
+
+@pytest.fixture
+def slow_broker(rules_broker):
+    """Has the rule `report` disabled at the time 1000, and takes half a second for a commit."""
+    allow_slow_disks([rules_broker])
+    rules_broker.restart()
+    assert rules_broker.api("POST", "/v1/rules/report/disable?changed_at=1000")[0] == 200
+    delay_syncs(rules_broker, 0.5)
+    yield rules_broker
+    delay_syncs(rules_broker, 0)
+
+
+def enable(broker):
+    return broker.api("POST", "/v1/rules/report/enable?changed_at=2000")[0]
+
+
+def test_a_repeated_switch_is_answered_only_when_it_is_in_effect(slow_broker, join):
+    """A node gets a switch twice when it follows a peer while that peer spreads the switch."""
+    car = join(slow_broker, client_id="car")
+    with ThreadPoolExecutor() as pool:
+        switches = [pool.submit(enable, slow_broker) for _ in range(2)]
+        assert next(as_completed(switches)).result() == 200
+        car.publish("report/a", json.dumps({"n": 1}), 1)
+    assert [switch.result() for switch in switches] == [200, 200]
+    assert values(slow_broker, "reports") == [1]
+
+
+def test_a_rule_is_listed_with_the_time_of_the_setting_that_it_shows(slow_broker):
+    """A peer that followed the old setting with the new time would keep the old setting."""
+    seen = set()
+
+    def is_enabled():
+        rule = slow_broker.get("/v1/rules")["rules"][0]
+        seen.add((rule["enabled"], rule["changed_at"]))
+        return rule["enabled"]
+
+    assert not is_enabled()
+    with ThreadPoolExecutor() as pool:
+        pool.submit(enable, slow_broker)
+        wait_until(is_enabled, bounds.HANG_SECONDS, "the switch")
+    assert seen == {(False, 1000), (True, 2000)}
+
+
+def test_a_switch_reaches_a_node_without_lanes(found, servers, join):
+    cluster = found(Cluster(1, "", RULES))
+    founder, newcomer = cluster.nodes[0], cluster.newcomer()
+    newcomer.sections += RULES
+    servers.append(newcomer.start())
+    wait_until(cluster.is_whole, 20, "the newcomer")
+    car = join(newcomer, client_id="car")
+    for number, switch in enumerate(["disable", "enable", "disable", "enable"]):
+        naru(founder, "rule", switch, "report")
+        car.publish("report/a", json.dumps({"n": number}), 1)
+    assert values(founder, "reports") == [1, 3]
 
 
 # ------------------------------------------------------------------- pace
