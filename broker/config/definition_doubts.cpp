@@ -5,6 +5,7 @@
 
 #include "broker/config/config_line.hpp"
 #include "broker/rules/expression_parser.hpp"
+#include "broker/rules/order_doubts.hpp"
 #include "broker/rules/payload/state_schema.hpp"
 #include "broker/rules/rule.hpp"
 #include "broker/text/parse_number.hpp"
@@ -56,6 +57,7 @@ class ConditionCheck {
 
   void visit(const Node& node) {
     for (const Node& operand : node.operands) visit(operand);
+    if (const auto doubt = doubt_about_order(text_, node)) doubts_.push_back(key_ + ": " + *doubt);
     if (node.op != Op::equal && node.op != Op::unequal && node.op != Op::in) return;
     if (node.operands.front().op == Op::constant) return;
     for (const Node& right : std::span{node.operands}.subspan(1)) {

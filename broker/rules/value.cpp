@@ -7,6 +7,7 @@
 
 #include "broker/text/json/number_text.hpp"
 #include "broker/text/number_notation.hpp"
+#include "broker/text/version_order.hpp"
 
 namespace naru::broker {
 
@@ -51,6 +52,10 @@ int order_of_numbers(const Value& a, const Value& b) {
   append_plain(left, a);
   append_plain(right, b);
   return compare_number_texts(left, right);
+}
+
+int order_of_texts(BytesView a, BytesView b) {
+  return are_versions(a, b) ? compare_versions(a, b) : sign(a.compare(b), 0);
 }
 
 }  // namespace
@@ -129,7 +134,7 @@ bool is_equal(const Value& a, const Value& b) {
 
 std::optional<int> order_of(const Value& a, const Value& b) {
   if (a.is_number() && b.is_number()) return order_of_numbers(a, b);
-  if (a.kind == Kind::text && b.kind == Kind::text) return sign(a.text.compare(b.text), 0);
+  if (a.kind == Kind::text && b.kind == Kind::text) return order_of_texts(a.text, b.text);
   return std::nullopt;
 }
 

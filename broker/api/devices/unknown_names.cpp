@@ -11,6 +11,7 @@
 #include "broker/fleet/device/state_expression.hpp"
 #include "broker/mqtt/device_pattern.hpp"
 #include "broker/rules/functions.hpp"
+#include "broker/rules/order_doubts.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/csv_table.hpp"
 #include "cluster/lanes/lane_id.hpp"
@@ -25,7 +26,8 @@ Bytes source_of_node(BytesView source, const Node& node) {
   return Bytes{source.substr(node.begin, node.end - node.begin)};
 }
 
-// What a condition expects some device to have.
+// What a condition expects some device to have. The last places are the opposite: each is a
+// TagOrder, and is known if some device makes that comparison doubtful.
 class Expected {
  public:
   // `a != 1` and `a not in (1, 2)` both exclude the devices that have `a = 1`.
@@ -49,10 +51,12 @@ class Expected {
 
   std::size_t names() const { return fields_.paths().size() + fields_.tags().size(); }
   std::size_t first_compared() const { return names() + excluded_.size(); }
-  std::size_t places() const { return first_compared() + compared_.size(); }
+  std::size_t first_tag_order() const { return first_compared() + compared_.size(); }
+  std::size_t places() const { return first_tag_order() + tag_orders_.size(); }
   bool is_field(std::size_t name) const { return name < fields_.paths().size(); }
   const std::vector<Excluded>& excluded() const { return excluded_; }
   const std::vector<Compared>& compared() const { return compared_; }
+  const std::vector<TagOrder>& tag_orders() const { return tag_orders_; }
   // Returns the mistakes that do not depend on any device.
   const std::vector<Bytes>& slips() const { return slips_; }
 
@@ -70,6 +74,11 @@ class Expected {
     const DeviceTags tags = decode_tags(fields_.tags().empty() ? nullptr : tags_row);
     for (std::size_t i = 0; i < fields_.tags().size(); ++i) {
       if (tags.find(fields_.tags()[i]) != nullptr) places.insert(paths + i);
+    }
+    for (std::size_t i = 0; i < tag_orders_.size(); ++i) {
+      const Bytes* const tag = tags.find(tag_orders_[i].key);
+      if (tag != nullptr && tag_orders_[i].is_doubtful_for(*tag))
+        places.insert(first_tag_order() + i);
     }
     const Result<DeviceState> state = decode_state(paths == 0 ? nullptr : state_row);
     if (!state) return;
@@ -126,6 +135,8 @@ class Expected {
     if (node.op == Op::no || node.op == Op::both || node.op == Op::either)
       add_logic(source, node, is_negated != (node.op == Op::no));
     if (node.op == Op::either) check_alternatives(source, node);
+    if (auto doubt = doubt_about_order(source, node)) slips_.push_back(std::move(*doubt));
+    if (auto order = find_tag_order(source, node)) tag_orders_.push_back(std::move(*order));
     const bool is_match = node.op == Op::equal || node.op == Op::in || node.op == Op::like;
     const bool excludes = is_negated ? is_match : node.op == Op::unequal;
     const bool is_order = node.op == Op::below || node.op == Op::at_most || node.op == Op::above ||
@@ -197,10 +208,11 @@ class Expected {
   FieldList fields_;
   std::vector<Excluded> excluded_;
   std::vector<Compared> compared_;
+  std::vector<TagOrder> tag_orders_;
   std::vector<Bytes> slips_;
 };
 
-// Returns a sentence for each place that is not known.
+// Returns a sentence for each place that is not known, and for each doubtful order that is.
 std::vector<Bytes> describe_unknown(const Expected& expected, const std::set<std::size_t>& known,
                                     const Bytes& pattern, bool is_complete) {
   const Bytes nobody = pattern == "*" ? Bytes{"no device has "}
@@ -226,6 +238,10 @@ std::vector<Bytes> describe_unknown(const Expected& expected, const std::set<std
     if (!known.contains(compared.field) || known.contains(expected.first_compared() + i)) continue;
     faults.push_back(nobody + "a value of the type in " + compared.text +
                      "; only text takes quotes, and true and false are not numbers");
+  }
+  for (std::size_t i = 0; i < expected.tag_orders().size(); ++i) {
+    if (known.contains(expected.first_tag_order() + i))
+      faults.push_back(expected.tag_orders()[i].doubt);
   }
   return faults;
 }

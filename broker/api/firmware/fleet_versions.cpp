@@ -7,6 +7,7 @@
 #include "broker/api/firmware/firmware_routes.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/shard/shard_core.hpp"
+#include "broker/text/version_order.hpp"
 
 namespace naru::broker {
 namespace {
@@ -79,7 +80,9 @@ Answer count_firmware_versions(Call call) {
   }
   using Count = std::pair<Bytes, std::uint64_t>;
   std::vector<Count> sorted{counts.begin(), counts.end()};
-  std::ranges::stable_sort(sorted, std::greater{}, &Count::second);
+  std::ranges::stable_sort(sorted, [](const Count& a, const Count& b) {
+    return a.second != b.second ? a.second > b.second : compare_versions(a.first, b.first) < 0;
+  });
   Json versions = Json::array();
   for (const auto& [version, count] : sorted) {
     if (versions.size() == versions_listed_max) {

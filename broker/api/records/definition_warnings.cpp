@@ -116,7 +116,10 @@ awaitable<Warnings> warn_of_definition(Control* control, Bytes kind, Bytes name,
   for (const auto& condition : watcher.conditions) {
     auto checking = warn_of_unknown_names(control, condition.first, condition.second, "*");
     const Warnings unknown = co_await std::move(checking);
-    watcher.doubts.insert(watcher.doubts.end(), unknown.begin(), unknown.end());
+    for (const auto& warning : unknown) {
+      // Both checks report a doubtful order of versions.
+      if (!std::ranges::contains(watcher.doubts, warning)) watcher.doubts.push_back(warning);
+    }
   }
   co_return std::move(watcher.doubts);
 }
