@@ -149,6 +149,15 @@ def test_a_sort_and_an_export_cover_the_whole_selection(site, open_tab, join):
     ]
 
 
+def test_a_column_of_versions_is_sorted_as_versions(site, open_tab):
+    versions = ["v1.9.0", "1.9.2", "1.10.0-rc2", "1.10.0-rc10", "1.10", "1.10.0+5", "1.10.1", "new"]
+    for number, version in enumerate(reversed(versions)):
+        report(site, f"car-{number}", firmware=version)
+    tab = open_fleet(site, open_tab, "fleet?search=car&signals=firmware")
+    tab.button("firmware").click()
+    expect(tab.card("Devices").locator("td:nth-child(3)")).to_have_text(versions)
+
+
 def test_the_list_and_its_export_have_the_plate_by_default(site, open_tab):
     report(site, "car", lat=50, lon=8)
     tags = {"depot": "north", "model": "ev6", "plate": "B-NA 1042"}

@@ -2,6 +2,7 @@
 import type { Device, Json } from "../../api/types";
 import { valueText } from "../../ui/format";
 import { findTag, nameTag } from "../../ui/names";
+import { versionSortKey } from "../../ui/versions";
 import type { AlertsByDevice } from "./selection";
 
 export interface Order {
@@ -38,6 +39,10 @@ function sortValue(device: Device, column: string, alerts?: AlertsByDevice): Jso
   return column === "queued" ? device.queued : null;
 }
 
+function sortKey(value: Json): Json {
+  return typeof value === "string" ? versionSortKey(value) : value;
+}
+
 /** Numbers come before all other values. */
 function compare(one: Json, other: Json): number {
   if (typeof one === "number") return typeof other === "number" ? one - other : -1;
@@ -49,7 +54,7 @@ export function sortDevices(devices: Device[], order: Order, alerts?: AlertsByDe
   if (order.column === "id") return order.isReversed ? [...devices].reverse() : devices;
   const sign = isDescending(order) ? -1 : 1;
   return devices
-    .map((device) => ({ device, value: sortValue(device, order.column, alerts) }))
+    .map((device) => ({ device, value: sortKey(sortValue(device, order.column, alerts)) }))
     .sort(({ value: one }, { value: other }) =>
       one === null || other === null
         ? Number(one === null) - Number(other === null)
