@@ -1,15 +1,15 @@
 // broker/net/http/http_channel.cpp
 #include "broker/net/http/http_channel.hpp"
 
+#include <linux/sockios.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <array>
 #include <cerrno>
 #include <utility>
-
-#include <boost/asio/write.hpp>
 
 #include "broker/net/http/no_throw.hpp"
 
@@ -17,6 +17,7 @@ namespace naru::broker {
 namespace {
 
 constexpr std::size_t read_bytes = 8'192;
+constexpr Seconds stall_check_interval{5};
 
 }  // namespace
 
@@ -26,18 +27,46 @@ HttpChannel::HttpChannel(Socket socket, std::shared_ptr<const TlsContext> tls)
       tls_(tls ? std::make_unique<TlsStream>(std::move(tls)) : nullptr) {}
 
 void HttpChannel::set_deadline(Duration from_now) {
-  deadline_.expires_after(from_now);
-  deadline_.async_wait([weak = weak_from_this()](const boost::system::error_code& cancelled) {
-    const auto self = weak.lock();
-    // The deadline may have been moved after this handler was queued.
-    if (!cancelled && self && self->deadline_.expiry() <= std::chrono::steady_clock::now()) {
-      self->close();
-    }
-  });
+  stall_.reset();
+  start_timer(from_now);
+}
+
+void HttpChannel::set_stall_limit(Duration limit) {
+  stall_ = StallWatch{limit, progress(), std::chrono::steady_clock::now()};
+  start_timer(stall_check_interval);
 }
 
 void HttpChannel::clear_deadline() {
+  stall_.reset();
   deadline_.expires_at(boost::asio::steady_timer::time_point::max());
+}
+
+// Writes alone do not show progress: a full send buffer of megabytes accepts the next write only
+// when a third of it has drained, which takes minutes on a slow link.
+HttpChannel::Progress HttpChannel::progress() {
+  int queued = 0;
+  ::ioctl(socket_.native_handle(), SIOCOUTQ, &queued);
+  return {transferred_, queued};
+}
+
+void HttpChannel::start_timer(Duration from_now) {
+  deadline_.expires_after(from_now);
+  deadline_.async_wait([weak = weak_from_this()](const boost::system::error_code& cancelled) {
+    if (const auto self = weak.lock(); self && !cancelled) self->on_timer();
+  });
+}
+
+void HttpChannel::on_timer() {
+  const auto now = std::chrono::steady_clock::now();
+  if (deadline_.expiry() > now) return;  // The deadline was moved after this call was queued.
+  if (!stall_) return close();
+  StallWatch& watch = *stall_;
+  if (const Progress current = progress(); current != watch.progress) {
+    watch.progress = current;
+    watch.seen_at = now;
+  }
+  if (now - watch.seen_at >= watch.limit) return close();
+  start_timer(stall_check_interval);
 }
 
 awaitable<bool> HttpChannel::read() {
@@ -49,6 +78,7 @@ awaitable<bool> HttpChannel::read() {
     if (has_ended) co_return false;
     auto got = co_await socket_.async_read_some(boost::asio::buffer(wire), no_throw);
     if (std::get<0>(got)) co_return false;
+    transferred_ += std::get<1>(got);
     const BytesView received{wire.data(), std::get<1>(got)};
     Bytes scratch, answer;
     const bool is_handshake = tls_ && !tls_->is_established();
@@ -75,8 +105,13 @@ awaitable<bool> HttpChannel::write(Bytes bytes) {
 }
 
 awaitable<bool> HttpChannel::write_wire(Bytes wire) {
-  auto sent = co_await boost::asio::async_write(socket_, boost::asio::buffer(wire), no_throw);
-  co_return !std::get<0>(sent);
+  for (BytesView rest = wire; !rest.empty();) {
+    auto sent = co_await socket_.async_write_some(boost::asio::buffer(rest), no_throw);
+    if (std::get<0>(sent)) co_return false;
+    transferred_ += std::get<1>(sent);
+    rest.remove_prefix(std::get<1>(sent));
+  }
+  co_return true;
 }
 
 awaitable<void> HttpChannel::finish() {

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include <boost/asio/generic/stream_protocol.hpp>
 #include <boost/asio/steady_timer.hpp>
@@ -24,7 +25,11 @@ class HttpChannel : public std::enable_shared_from_this<HttpChannel> {
   // `tls` is null for plain HTTP.
   HttpChannel(Socket socket, std::shared_ptr<const TlsContext> tls);
 
+  // A channel has one deadline, which each of these three calls replaces.
   void set_deadline(Duration from_now);
+  // Sets a deadline that moves whenever bytes are read, or the peer takes bytes that were written.
+  // It passes up to 5 s late.
+  void set_stall_limit(Duration limit);
   void clear_deadline();
 
   // Appends at least one byte to input(). Returns false if the connection has ended.
@@ -50,12 +55,29 @@ class HttpChannel : public std::enable_shared_from_this<HttpChannel> {
   std::string handshake_failure() const;
 
  private:
+  // Changes whenever the connection makes progress in either direction.
+  struct Progress {
+    std::uint64_t transferred = 0;  // Bytes read from the socket or written to it.
+    int queued = 0;                 // The kernel's count of what the peer has yet to take.
+    bool operator==(const Progress&) const = default;
+  };
+  struct StallWatch {
+    Duration limit{};
+    Progress progress;
+    boost::asio::steady_timer::time_point seen_at;  // When `progress` was first seen.
+  };
+
+  Progress progress();
+  void start_timer(Duration from_now);
+  void on_timer();
   awaitable<bool> write_wire(Bytes wire);
   // Returns the time since the kernel last received data. It is zero on a Unix socket.
   Duration input_age();
 
   Socket socket_;
   boost::asio::steady_timer deadline_;
+  std::optional<StallWatch> stall_;  // Set while the deadline is a stall limit.
+  std::uint64_t transferred_ = 0;
   std::unique_ptr<TlsStream> tls_;
   Bytes input_;
   Duration handshake_wait_{};

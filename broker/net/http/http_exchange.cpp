@@ -16,7 +16,7 @@ constexpr std::uint32_t header_bytes_max = 16 * 1024;
 constexpr std::size_t unparsed_bytes_max = std::size_t{2} * header_bytes_max;
 constexpr std::uint64_t body_bytes_max = std::uint64_t{1024} * 1024;
 constexpr std::uint64_t file_bytes_max = 8 * body_bytes_max;
-constexpr Seconds write_timeout{60}, piece_timeout{60};
+constexpr Seconds stall_limit{60};
 
 HttpResponse response_to_error(const boost::system::error_code& error) {
   if (error == http::error::body_limit) {
@@ -153,7 +153,7 @@ awaitable<bool> HttpExchange::send_continue() {
 // The body bypasses the parser, so the connection ends after the response.
 awaitable<std::optional<Bytes>> HttpExchange::read_piece() {
   if (unread_ == 0) co_return Bytes{};
-  channel_.set_deadline(piece_timeout);
+  channel_.set_stall_limit(stall_limit);
   auto continuing = send_continue();
   bool is_open = co_await std::move(continuing);
   if (is_open && channel_.input().empty()) {
@@ -196,7 +196,7 @@ awaitable<bool> HttpExchange::respond(HttpResponse response, bool is_last) {
     co_await std::move(streaming);
     co_return false;
   }
-  channel_.set_deadline(write_timeout);
+  channel_.set_stall_limit(stall_limit);
   auto writing = channel_.write(whole_response(std::move(response), keeps_alive, !is_head));
   const bool is_written = co_await std::move(writing);
   co_return is_written&& keeps_alive;
@@ -207,7 +207,7 @@ awaitable<bool> HttpExchange::send_sized(HttpResponse response, bool keeps_alive
   std::optional<Bytes> piece = header_of(response) + (keeps_alive ? "" : "Connection: close\r\n") +
                                "Content-Length: " + std::to_string(length) + "\r\n\r\n";
   while (piece && !piece->empty()) {
-    channel_.set_deadline(write_timeout);
+    channel_.set_stall_limit(stall_limit);
     auto writing = channel_.write(std::move(*piece));
     const bool is_written = co_await std::move(writing);
     if (!is_written || !has_body) co_return is_written;
@@ -225,7 +225,7 @@ awaitable<void> HttpExchange::stream(HttpResponse response) {
   text += has_chunks ? "Transfer-Encoding: chunked\r\n\r\n" : "\r\n";
   std::optional<Bytes> piece = std::move(response.body);
   while (piece) {
-    channel_.set_deadline(write_timeout);
+    channel_.set_stall_limit(stall_limit);
     text += has_chunks ? chunk_of(*piece) : *piece;
     auto writing = channel_.write(std::exchange(text, {}));
     const bool is_written = co_await std::move(writing);

@@ -254,7 +254,7 @@ awaitable<void> HttpServer::Acceptor::serve(Ref self, ConnectionRef connection) 
     continues = co_await std::move(exchanging);
     connection->is_busy = false;
     if (!continues || is_stopped_ || !channel.input().empty()) continue;
-    channel.set_deadline(idle_timeout);
+    channel.set_stall_limit(idle_timeout);  // The end of the response may still be in flight.
     auto reading = channel.read();
     continues = co_await std::move(reading);
   }
@@ -302,7 +302,11 @@ awaitable<bool> HttpServer::Acceptor::exchange(Ref self, ConnectionRef connectio
   }
   if (!response) {
     connection->is_authenticated = connection->is_authenticated || !request.caller.empty();
-    channel.set_deadline(idle_timeout);
+    if (request.caller.empty()) {
+      channel.set_deadline(idle_timeout);  // Without a credential, a trickle gains no time.
+    } else {
+      channel.set_stall_limit(idle_timeout);
+    }
     auto reading_body = http.read_body(&request);
     response = co_await std::move(reading_body);
     is_last = response.has_value();

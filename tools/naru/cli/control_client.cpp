@@ -2,9 +2,11 @@
 #include "tools/naru/cli/control_client.hpp"
 
 #include <cerrno>
+#include <chrono>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <utility>
 #include <vector>
 
 #include <curl/curl.h>
@@ -25,6 +27,22 @@ size_t append_answer(char* data, size_t size, size_t count, void* target) {
   if (answer.size() + size * count > answer_bytes_max) return 0;  // Ends the transfer.
   answer.append(data, size * count);
   return size * count;
+}
+
+// Ends a transfer that makes no progress. A limit on its whole time would also end a large response
+// on a slow link.
+struct StallWatch {
+  Millis limit;
+  curl_off_t transferred = 0;
+  std::chrono::steady_clock::time_point progress_at = std::chrono::steady_clock::now();
+};
+
+// libcurl calls it at least once a second.
+int check_progress(void* target, curl_off_t, curl_off_t received, curl_off_t, curl_off_t sent) {
+  auto& watch = *static_cast<StallWatch*>(target);
+  const auto now = std::chrono::steady_clock::now();
+  if (std::exchange(watch.transferred, received + sent) != received + sent) watch.progress_at = now;
+  return now - watch.progress_at >= watch.limit ? 1 : 0;
 }
 
 Error no_access(const std::string& socket) {
@@ -203,12 +221,15 @@ void ControlClient::set_destination(const std::string& path) {
 Result<ControlClient::Answer> ControlClient::perform(const Request& request) {
   CURL* easy = transfer_->easy;
   Answer answer;
-  const auto limit = static_cast<long>((request.limit + request.wait).count());
+  StallWatch watch{request.limit + request.wait};
   curl_easy_reset(easy);  // Keeps the open connection.
   set_destination(request.path);
   curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, request.method);
   curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-  curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, limit);
+  curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(watch.limit.count()));
+  curl_easy_setopt(easy, CURLOPT_NOPROGRESS, 0L);
+  curl_easy_setopt(easy, CURLOPT_XFERINFOFUNCTION, &check_progress);
+  curl_easy_setopt(easy, CURLOPT_XFERINFODATA, &watch);
   curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, &append_answer);
   curl_easy_setopt(easy, CURLOPT_WRITEDATA, &answer.body);
   if (!request.body.empty()) {
@@ -220,7 +241,9 @@ Result<ControlClient::Answer> ControlClient::perform(const Request& request) {
   const auto upload =
       request.file.empty() ? OpenFile{nullptr, &std::fclose} : set_upload(easy, request.file);
   if (!upload) return upload.error();
-  const CURLcode code = curl_easy_perform(easy);
+  CURLcode code = curl_easy_perform(easy);
+  curl_easy_setopt(easy, CURLOPT_NOPROGRESS, 1L);  // The handle outlives the watch.
+  if (code == CURLE_ABORTED_BY_CALLBACK) code = CURLE_OPERATION_TIMEDOUT;
   if (code != CURLE_OK) {
     long os_error = 0;
     curl_easy_getinfo(easy, CURLINFO_OS_ERRNO, &os_error);

@@ -5,7 +5,7 @@
 //
 // Edge (libcurl, blocking). Lives on the one thread of naru.
 // Owned by: the command that runs; holds one connection open between requests.
-// Bounded by: an answer of 256 MiB, and a time limit per request.
+// Bounded by: an answer of 256 MiB, and a limit on the time without progress.
 #pragma once
 
 #include <memory>
@@ -47,7 +47,7 @@ class ControlClient {
     std::string path;       // With its query, encoded; begins with /v1.
     std::string body = {};  // JSON, or empty for none.
     Millis wait{0};         // How long the broker may hold a long poll.
-    Millis limit{10'000};   // For all else.
+    Millis limit{10'000};   // For any other time without progress.
     long also_good = 0;     // A status whose JSON is an answer, no error.
     std::string file = {};  // The path of a file that is streamed as the body.
   };
