@@ -227,9 +227,11 @@ Json campaign_json(const Campaign& campaign, WallMillis now) {
                                " of the commands that count as cancelled is unknown, because of "
                                "an erasure or command_retention");
   }
-  const std::uint64_t counted = sum_of_counts(counts);
+  std::uint64_t unsent = campaign.devices - std::min(campaign.devices, sum_of_counts(counts));
+  if (is_stopped_rollout(campaign))
+    counts[static_cast<std::size_t>(CommandState::cancelled)] += std::exchange(unsent, 0);
   Json& totals = json["totals"];
-  totals["pending"] = campaign.devices - std::min(campaign.devices, counted);
+  totals["pending"] = unsent;
   for (std::size_t state = 0; state < command_state_count; ++state) {
     totals[Bytes{name(static_cast<CommandState>(state))}] = counts[state];
   }

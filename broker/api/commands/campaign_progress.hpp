@@ -25,10 +25,23 @@ inline std::uint64_t end_of_sent(const Campaign& campaign) {
   return std::min(end_of_open(campaign), campaign.sent + campaign_send_devices);
 }
 
+// Returns true if the stages take the devices that are online first; see StageFiller.
+inline bool has_free_order(const Campaign& campaign) {
+  return campaign.rollout && campaign.rollout->stages.size() > 1 && !campaign.plan.pattern.empty();
+}
+
+// Returns true if the free places of the open stage wait for devices that are online.
+inline bool picks_devices(const Campaign& campaign) {
+  return campaign.rollout && has_free_order(campaign) && !campaign.rollout->is_in_last_stage();
+}
+
 // Returns true if no command of a stopped campaign can still be sent. One that an earlier release
-// has ended was withdrawn as far as that release's batch reached.
+// has ended was withdrawn as far as that release's batch reached. A stage that has begun again
+// leaves held commands anywhere in the list.
 inline bool is_withdrawn(const Campaign& campaign) {
-  return campaign.ended_at != 0 || campaign.withdrawn >= end_of_sent(campaign);
+  return campaign.ended_at != 0 ||
+         campaign.withdrawn >=
+             (has_free_order(campaign) ? campaign.devices : end_of_sent(campaign));
 }
 
 // Returns true while the stages have something to decide, or their counts are not final.
@@ -45,6 +58,11 @@ inline bool awaits_rollout(const Campaign& campaign) {
 inline bool can_get_late_results(const Campaign& campaign) {
   return campaign.counts[static_cast<std::size_t>(CommandState::expired)] != 0 ||
          campaign.counts[static_cast<std::size_t>(CommandState::rejected)] != 0;
+}
+
+// Returns true if the devices without a command will never get one. They count as cancelled.
+inline bool is_stopped_rollout(const Campaign& campaign) {
+  return campaign.rollout && campaign.is_stopped();
 }
 
 inline std::uint64_t sum_of_counts(const std::vector<std::uint64_t>& counts) {

@@ -83,7 +83,12 @@ awaitable<Duration> CampaignRunner::do_round() {
       const bool is_written = co_await std::move(writing);
       if (!is_written) continue;
     }
-    if (campaign.stage == Stage::held) continue;
+    if (campaign.stage == Stage::held) {
+      // Counting a rollout keeps its results.
+      auto counting = pace_of(campaign).stages.step(&control_, &api_, &campaign);
+      co_await std::move(counting);
+      continue;
+    }
     if (campaign.ended_at == 0 && campaign.stage != Stage::preparing) {
       auto advancing = advance(std::move(campaign));
       const Duration wanted = co_await std::move(advancing);
@@ -109,13 +114,17 @@ awaitable<Duration> CampaignRunner::do_round() {
   co_return pause;
 }
 
+CampaignRunner::Pace& CampaignRunner::pace_of(const Campaign& campaign) {
+  const Instant now = RequestClock::of_thread().now();
+  return paces_.try_emplace(campaign.id, Pace{1, now, now}).first->second;
+}
+
 awaitable<Duration> CampaignRunner::advance(Campaign campaign) {
   const WallMillis now = control_.wall();
   if (campaign.stage == Stage::running && now < campaign.plan.start_at) {
     co_return Millis{std::min<WallMillis>(campaign.plan.start_at - now, 1'000)};
   }
-  const Instant instant = RequestClock::of_thread().now();
-  Pace* const pace = &paces_.try_emplace(campaign.id, Pace{1, instant, instant}).first->second;
+  Pace* const pace = &pace_of(campaign);
   const bool was_open = campaign.ended_at == 0;
   using Step = RolloutSteps::Result;
   Step step = Step::idle;
@@ -123,7 +132,7 @@ awaitable<Duration> CampaignRunner::advance(Campaign campaign) {
     auto stepping = pace->stages.step(&control_, &api_, &campaign);
     step = co_await std::move(stepping);
   }
-  const Duration rest = step == Step::idle || step == Step::failed ? busy_round : Duration{0};
+  Duration rest = step == Step::idle || step == Step::failed ? busy_round : Duration{0};
   if (step >= Step::changed) co_return rest;
   auto counting = count(&campaign, pace);
   const bool is_counted = co_await std::move(counting);
@@ -134,6 +143,7 @@ awaitable<Duration> CampaignRunner::advance(Campaign campaign) {
   } else if (campaign.ended_at == 0 && !is_stopped_) {
     auto moving = campaign.is_stopped() ? withdraw(&campaign) : send(&campaign, pace);
     has_moved = co_await std::move(moving);
+    if (std::exchange(pace->is_scanning, false)) rest = Duration{0};
   }
   if ((!is_counted && !has_moved) || is_stopped_) co_return rest;
   auto writing = write_campaign(&control_, &campaign);
@@ -185,13 +195,22 @@ awaitable<bool> CampaignRunner::send(Campaign* campaign, Pace* pace) {
     pace->credit = std::min(pace->credit + rate * elapsed.count(), 1 + rate / 2);
     allowed = std::min(allowed, static_cast<std::size_t>(pace->credit));
   }
+  if (allowed != 0 && picks_devices(*campaign)) {
+    auto choosing = pace->stages.filler().choose(&control_, campaign, allowed);
+    allowed = co_await std::move(choosing);
+    pace->is_scanning = pace->stages.filler().is_scanning();
+  }
   if (allowed != 0 && campaign->plan.abort_percent != 0) {
     auto admitting = admit(campaign, &pace->ramp, allowed);
     allowed = co_await std::move(admitting);
   }
   if (allowed == 0) co_return false;
   auto applying = apply(CommandBatch::Action::send, campaign, campaign->sent, allowed);
-  const std::size_t sent = co_await std::move(applying);
+  std::size_t sent = co_await std::move(applying);
+  if (sent != 0 && campaign->rollout) {  // A device may have had its command already, and on hold.
+    auto releasing = apply(CommandBatch::Action::resume, campaign, campaign->sent, sent);
+    sent = co_await std::move(releasing);
+  }
   campaign->sent += sent;
   // After a failover, the counts can have this batch already.
   campaign->counts[static_cast<std::size_t>(CommandState::queued)] +=
@@ -230,8 +249,8 @@ awaitable<std::size_t> CampaignRunner::apply(CommandBatch::Action action, const 
   auto applying = apply_batch(&control_, std::move(batch));
   const std::optional<CommandOutcomes> outcomes = co_await std::move(applying);
   const auto is_done = [action](const std::optional<CommandOutcome>& each) {
-    return action == CommandBatch::Action::send ? each.has_value()
-                                                : !each || each->state > CommandState::sent;
+    return action == CommandBatch::Action::withdraw ? !each || each->state > CommandState::sent
+                                                    : each.has_value();
   };
   co_return outcomes&& std::ranges::all_of(*outcomes, is_done) ? outcomes->size() : 0;
 }

@@ -45,9 +45,11 @@ class CampaignRunner {
     double credit = 1;  // The commands that the rate allows now.
     Instant credited_at, count_at;
     RolloutSteps stages{};
-    CampaignRamp ramp{};  // Limits only a campaign with an abort threshold.
+    CampaignRamp ramp{};       // Limits only a campaign with an abort threshold.
+    bool is_scanning = false;  // Set by send() if it wants the next round at once.
   };
 
+  Pace& pace_of(const Campaign& campaign);
   awaitable<Duration> advance(Campaign campaign);  // Returns as do_round() does.
   // Each returns true if it has changed the campaign.
   awaitable<bool> count(Campaign* campaign, Pace* pace);

@@ -2,6 +2,7 @@
 #include "broker/api/commands/campaign_store.hpp"
 
 #include <algorithm>
+#include <map>
 
 #include "broker/api/call/ask.hpp"
 #include "broker/api/records/record_calls.hpp"
@@ -199,6 +200,39 @@ awaitable<std::optional<std::vector<Bytes>>> read_campaign_devices(Control* cont
   chunk.ids.erase(chunk.ids.begin(), chunk.ids.begin() + static_cast<std::ptrdiff_t>(skipped));
   chunk.ids.resize(std::min(count, chunk.ids.size()));
   co_return std::move(chunk.ids);
+}
+
+awaitable<bool> move_devices_up(Control* control, Campaign* campaign,
+                                std::vector<std::uint64_t> places) {
+  if (places.empty() || places.back() < campaign->sent + places.size()) co_return true;
+  std::map<Bytes, DeviceChunk> chunks;
+  const std::array ends{campaign->sent, campaign->sent + places.size() - 1, places.front()};
+  for (const std::uint64_t place : ends) {
+    if (chunks.contains(chunk_name(campaign->id, place))) continue;
+    auto reading = read_campaign_devices(
+        control, campaign->id, place - place % campaign_chunk_devices, campaign_chunk_devices);
+    std::optional<std::vector<Bytes>> ids = co_await std::move(reading);
+    if (!ids) co_return false;
+    chunks[chunk_name(campaign->id, place)].ids = std::move(*ids);
+  }
+  const auto device_at = [&](std::uint64_t place) -> Bytes& {
+    return chunks.at(chunk_name(campaign->id, place)).ids.at(place % campaign_chunk_devices);
+  };
+  for (std::size_t i = 0; i < places.size(); ++i)
+    std::swap(device_at(campaign->sent + i), device_at(places[i]));
+  // The campaign's version stands for its chunks, since each change of them raises it.
+  std::vector<RecordSet::Change> changes;
+  changes.reserve(chunks.size() + 1);
+  for (const auto& [name, chunk] : chunks)
+    changes.push_back({chunk_kind, name, storage::encode_row(chunk), std::nullopt});
+  changes.push_back(
+      {campaign_kind, campaign->id, storage::encode_row(*campaign), campaign->version});
+  std::function<bool()> never = [] { return false; };
+  auto changing = commit_records(control, std::move(changes), std::move(never));
+  const std::optional<RecordSet::Verdict> verdict = co_await std::move(changing);
+  if (!verdict || verdict->outcome != RecordSet::Outcome::changed) co_return false;
+  campaign->version = verdict->version;
+  co_return true;
 }
 
 }  // namespace naru::broker

@@ -34,5 +34,10 @@ awaitable<bool> erase_campaign(Control* control, Campaign campaign);
 awaitable<std::optional<std::vector<Bytes>>> read_campaign_devices(Control* control, Bytes id,
                                                                    std::uint64_t first,
                                                                    std::size_t count);
+// Moves the devices at these places to the places from `sent` on, and those there to theirs. It
+// also writes the campaign, as write_campaign() does, and makes all changes or none.
+// REQUIRES: the places ascend from `sent` on, within one chunk.
+awaitable<bool> move_devices_up(Control* control, Campaign* campaign,
+                                std::vector<std::uint64_t> places);
 
 }  // namespace naru::broker

@@ -2,6 +2,7 @@
 //
 // /v1/campaigns. These routes run on the node that leads the record set, as CampaignRunner does.
 #include <algorithm>
+#include <random>
 
 #include <nlohmann/json.hpp>
 
@@ -35,13 +36,18 @@ HttpResponse lane_unreachable() {
                 "a node with some of the devices did not answer; see naru status, then try again");
 }
 
-// The stored totals lag behind by a few seconds, or by minutes once the campaign has ended.
+// The stored totals lag behind by a few seconds, or by minutes once the campaign has ended. The
+// stored health is that of its end.
 Answer answer_with_totals(Control* control, Campaign campaign) {
   CommandCounts counts;
   if (campaign.ended_at == 0 || can_get_late_results(campaign)) {
     auto counting = count_commands(control, campaign.command_id());
     counts = co_await std::move(counting);
     if (counts.gaps.lanes.none()) campaign.use_counts(std::move(counts.by_state));
+  }
+  if (campaign.ended_at != 0) {
+    auto judging = with_present_health(control, std::move(campaign));
+    campaign = co_await std::move(judging);
   }
   Json body = campaign_json(campaign, control->wall());
   counts.gaps.add_to(body);
@@ -73,9 +79,14 @@ awaitable<Json> find_slips(Control* control, const CampaignRequest* request) {
   if (!of_id.empty()) slips["warnings"].push_back(of_id);
   if (request->rollout) {
     const Bytes& healthy = request->rollout->healthy;
-    if (healthy.empty() && request->firmware)
-      slips["warnings"].push_back(
-          "without healthy, a version that installs and then misbehaves is not noticed");
+    if (healthy.empty() && request->firmware) {
+      auto checking_field = warn_of_unknown_names(control, "healthy",
+                                                  Bytes{firmware_field} + " is not null", pattern);
+      const std::vector<Bytes> of_field = co_await std::move(checking_field);
+      if (!of_field.empty())
+        slips["warnings"].push_back(
+            "no device reports firmware, so without healthy a fallback is not noticed");
+    }
     auto checking_health = warn_of_unknown_names(control, "healthy", healthy, pattern);
     const std::vector<Bytes> of_health = co_await std::move(checking_health);
     for (const Bytes& warning : of_health) slips["warnings"].push_back(warning);
@@ -269,11 +280,9 @@ Answer create_campaign(Call call, Campaign campaign, CampaignRequest request) {
   if (request.is_dry_run)
     co_return reply_to_dry_run(call, std::move(campaign), *devices, std::move(slips));
   if (devices->empty()) co_return refuse_empty_selection(slips);
-  if (request.rollout && !request.plan.pattern.empty()) {
-    auto ordering = order_for_stages(call.control, std::move(*devices));
-    devices = co_await std::move(ordering);
-    if (!devices) co_return lane_unreachable();
-  }
+  // So that a stage is no block of similar ids.
+  if (request.rollout && !request.plan.pattern.empty())
+    std::ranges::shuffle(*devices, std::mt19937_64{std::random_device{}()});
   Answer storing =
       store_campaign(std::move(call), std::move(campaign), std::move(*devices), std::move(slips));
   HttpResponse response = co_await std::move(storing);
@@ -285,12 +294,15 @@ void add_health(Json& result, const DeviceOutcome& outcome) {
   result["health_reason"] = outcome.reason.empty() ? Json{} : Json(outcome.reason);
 }
 
-Json result_json(const Bytes& device, const std::optional<CommandOutcome>& outcome, bool was_sent) {
+BytesView state_without_command(const Campaign& campaign, std::uint64_t place) {
+  if (place < campaign.sent) return "erased";
+  return is_stopped_rollout(campaign) ? name(CommandState::cancelled) : "pending";
+}
+
+Json result_json(const Bytes& device, const std::optional<CommandOutcome>& outcome,
+                 BytesView other_state) {
   if (!outcome)
-    return {{"device", device},
-            {"state", was_sent ? "erased" : "pending"},
-            {"at", nullptr},
-            {"result", nullptr}};
+    return {{"device", device}, {"state", other_state}, {"at", nullptr}, {"result", nullptr}};
   return {{"device", device},
           {"state", name(outcome->state)},
           {"at", outcome->at},
@@ -454,14 +466,15 @@ Answer list_campaign_results(Call call) {
     auto applying = apply_batch(call.control, std::move(batch));
     const std::optional<CommandOutcomes> outcomes = co_await std::move(applying);
     if (!outcomes) co_return lane_unreachable();
-    std::optional<std::vector<JudgedDevice>> judged;
+    std::optional<JudgedDevices> judged;
     if (campaign->rollout) {
-      auto judging = judge_devices(call.control, &*campaign, place, *devices, true);
+      auto judging = judge_devices(call.control, &*campaign, place, *devices, Judging::reasons);
       judged = co_await std::move(judging);
       if (!judged) co_return lane_unreachable();
     }
     for (std::size_t i = 0; i < devices->size() && wants_more(); ++i, ++place) {
-      Json result = result_json((*devices)[i], (*outcomes)[i], place < campaign->sent);
+      Json result =
+          result_json((*devices)[i], (*outcomes)[i], state_without_command(*campaign, place));
       if (judged) add_health(result, (*judged)[i]);
       if (!health.empty() && result["health"] != Json(health)) continue;
       if (state.empty() || result["state"] == Json(state)) list.push_back(std::move(result));

@@ -5,11 +5,14 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/command_request.hpp"
+#include "broker/api/commands/campaign_progress.hpp"
 
 namespace naru::broker {
 namespace {
 
 constexpr std::uint64_t day_seconds = 86'400, firmware_expires_s = 7 * day_seconds;
+// Longer than a red light, a barrier or a drive-through keeps a car standing.
+constexpr std::uint64_t firmware_guard_for_s = 300;
 
 void read_stage_sizes(JsonFields& fields, const Json& list, RolloutPlan& plan) {
   constexpr BytesView usage =
@@ -31,6 +34,21 @@ void read_stage_sizes(JsonFields& fields, const Json& list, RolloutPlan& plan) {
                  "the last of stages must be 100%; to reach fewer devices, select fewer");
 }
 
+// A car that drives just now should get the update later, and one that stands should have parked.
+// The parser of commands refuses what is wrong with the guard.
+void add_guard_defaults(Json& guard) {
+  if (!guard.contains("wait")) guard["wait"] = true;
+  if (const auto given = guard.find("for_s"); given != guard.end() && !given->is_null()) {
+    if (as_whole_number(*given) == 0) guard.erase(given);
+    return;
+  }
+  const Json text = guard.value("condition", Json{});
+  const auto condition = StateCondition::parse(text.is_string() ? text.get<Bytes>() : Bytes{});
+  const bool reads_reports =
+      condition && (!condition->fields().paths().empty() || condition->fields().reads_position());
+  if (reads_reports && guard.at("wait") == Json(true)) guard["for_s"] = firmware_guard_for_s;
+}
+
 void read_firmware(JsonFields& outer, const Json& object, CampaignRequest& request) {
   JsonFields fields{dump(object), "name version", R"({"name":"gateway","version":"1.4.2"})"};
   const FirmwareImage image{fields.text("name").value_or(""), fields.text("version").value_or("")};
@@ -47,16 +65,16 @@ void read_firmware(JsonFields& outer, const Json& object, CampaignRequest& reque
   command["name"] = firmware_command;
   command["group"] = Bytes{firmware_command} + ':' + image.name;
   if (!command.contains("expires_s")) command["expires_s"] = firmware_expires_s;
-  if (const auto guard = command.find("guard"); guard != command.end() && guard->is_object()) {
-    // A car that drives just now should get the update later.
-    if (!guard->contains("wait")) (*guard)["wait"] = true;
-  }
+  if (const auto guard = command.find("guard"); guard != command.end() && guard->is_object())
+    add_guard_defaults(*guard);
   request.plan.command = dump(command);
   set_firmware_payload(request.plan, image);
   request.firmware = image;
 }
 
-Json stage_json(const RolloutStage& stage) {
+Json stage_json(RolloutStage stage, bool is_stopped) {
+  if (is_stopped)
+    stage.counts[RolloutHealth::skipped] += std::exchange(stage.counts[RolloutHealth::pending], 0);
   Json json{{"devices", stage.end - stage.first},
             {"opened_at", stage.opened_at == 0 ? Json{} : Json(stage.opened_at)}};
   for (std::size_t health = 0; health < rollout_health_names.size(); ++health)
@@ -113,7 +131,8 @@ Json rollout_json(const Campaign& campaign) {
   const Rollout& rollout = *campaign.rollout;
   const RolloutPlan& plan = rollout.plan;
   const bool is_running = campaign.stage == Campaign::Stage::running;
-  const Bytes reason = is_running && rollout.is_valid() ? rollout.explain() : rollout.halt_reason;
+  const Bytes reason = is_running && rollout.is_valid() ? rollout.explain(picks_devices(campaign))
+                                                        : rollout.halt_reason;
   const bool soaks = is_running && rollout.soaks_since != 0;
   Json json{{"stage", rollout.open + 1},
             {"stages", Json::array()},
@@ -124,7 +143,8 @@ Json rollout_json(const Campaign& campaign) {
             {"report_within_s", plan.report_within_s},
             {"enough_percent", plan.enough_percent},
             {"pause_percent", plan.pause_percent}};
-  for (const RolloutStage& stage : rollout.stages) json["stages"].push_back(stage_json(stage));
+  for (const RolloutStage& stage : rollout.stages)
+    json["stages"].push_back(stage_json(stage, campaign.is_stopped()));
   return json;
 }
 

@@ -3,6 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/call/command_request.hpp"
 #include "broker/api/commands/campaign_progress.hpp"
 #include "broker/api/commands/campaign_store.hpp"
 #include "broker/api/commands/rollout_calls.hpp"
@@ -15,8 +16,8 @@ namespace {
 
 using StepResult = RolloutSteps::Result;
 
-// Keeps the count at about a percent of a processor.
-constexpr Duration survey_interval_min = Seconds{1}, survey_time_per_device = Millis{1};
+// A rollout that has nothing to decide counts its devices this much less often.
+constexpr int resting_factor = 10;
 
 awaitable<StepResult> store_step(Control* control, Campaign* campaign) {
   auto writing = write_rollout(control, campaign);
@@ -25,17 +26,22 @@ awaitable<StepResult> store_step(Control* control, Campaign* campaign) {
 }
 
 awaitable<StepResult> follow_pause(Control* control, Campaign* campaign, Rollout* rollout) {
-  auto reading =
-      read_campaign_devices(control, campaign->id, rollout->followed, campaign_batch_devices);
-  std::optional<std::vector<Bytes>> devices = co_await std::move(reading);
-  if (!devices) co_return StepResult::failed;
-  using enum CommandBatch::Action;
-  CommandBatch batch{rollout->is_paused() ? pause : resume, campaign->command_id(), {}, *devices};
-  auto applying = apply_batch(control, std::move(batch));
-  const std::optional<CommandOutcomes> outcomes = co_await std::move(applying);
-  if (!outcomes) co_return StepResult::failed;
-  rollout->followed += devices->size();
-  if (rollout->followed >= end_of_sent(*campaign)) rollout->followed = Rollout::all_followed;
+  // The commands beyond `sent` are released when the campaign sends to their devices.
+  const std::uint64_t end = rollout->is_paused() ? end_of_sent(*campaign) : campaign->sent;
+  if (rollout->followed < end) {
+    const auto wanted = std::min<std::uint64_t>(campaign_send_devices, end - rollout->followed);
+    auto reading = read_campaign_devices(control, campaign->id, rollout->followed,
+                                         static_cast<std::size_t>(wanted));
+    std::optional<std::vector<Bytes>> devices = co_await std::move(reading);
+    if (!devices) co_return StepResult::failed;
+    using enum CommandBatch::Action;
+    CommandBatch batch{rollout->is_paused() ? pause : resume, campaign->command_id(), {}, *devices};
+    auto applying = apply_batch(control, std::move(batch));
+    const std::optional<CommandOutcomes> outcomes = co_await std::move(applying);
+    if (!outcomes) co_return StepResult::failed;
+    rollout->followed += devices->size();
+  }
+  if (rollout->followed >= end) rollout->followed = Rollout::all_followed;
   auto storing = store_step(control, campaign);
   co_return co_await std::move(storing);
 }
@@ -57,6 +63,40 @@ awaitable<bool> announce_halt(const Handler* api, const Campaign* campaign, cons
 }
 
 }  // namespace
+
+awaitable<bool> StageSurvey::count_batch(Control* control, const Campaign* campaign) {
+  if (!campaign->rollout) co_return false;
+  const Rollout& rollout = *campaign->rollout;
+  if (counts.size() != rollout.open + 1 || place >= rollout.open_end())
+    *this = {std::vector<StageCounts>(static_cast<std::size_t>(rollout.open + 1))};
+  const auto wanted = std::min<std::uint64_t>(campaign_send_devices, rollout.open_end() - place);
+  auto reading =
+      read_campaign_devices(control, campaign->id, place, static_cast<std::size_t>(wanted));
+  std::optional<std::vector<Bytes>> devices = co_await std::move(reading);
+  if (!devices) co_return false;
+  auto judging = judge_devices(control, campaign, place, std::move(*devices), Judging::health);
+  const std::optional<JudgedDevices> judged = co_await std::move(judging);
+  if (!judged) co_return false;
+  for (const JudgedDevice& each : *judged) {
+    const std::size_t stage = rollout.stage_of(place++);
+    ++counts[stage][each.health];
+    if (stage == rollout.open && each.health == RolloutHealth::offline)
+      awake_at = std::max(awake_at, each.awake_at);
+  }
+  co_return true;
+}
+
+awaitable<Campaign> with_present_health(Control* control, Campaign campaign) {
+  if (!campaign.rollout) co_return campaign;
+  StageSurvey survey;
+  while (survey.place < campaign.rollout->open_end()) {
+    auto counting = survey.count_batch(control, &campaign);
+    const bool is_counted = co_await std::move(counting);
+    if (!is_counted) co_return campaign;
+  }
+  campaign.rollout->take_counts(std::move(survey.counts));
+  co_return campaign;
+}
 
 awaitable<StepResult> RolloutSteps::step(Control* control, const Handler* api, Campaign* campaign) {
   if (!campaign->rollout) co_return Result::idle;
@@ -81,27 +121,30 @@ awaitable<StepResult> RolloutSteps::step(Control* control, const Handler* api, C
 awaitable<StepResult> RolloutSteps::count(Control* control, Campaign* campaign) {
   if (!campaign->rollout) co_return Result::idle;
   Rollout& rollout = *campaign->rollout;
-  if (counts_.size() != rollout.open + 1) {
-    counts_.assign(static_cast<std::size_t>(rollout.open + 1), {});
-    place_ = 0;
-  }
-  const auto wanted = std::min<std::uint64_t>(campaign_batch_devices, rollout.open_end() - place_);
-  auto reading =
-      read_campaign_devices(control, campaign->id, place_, static_cast<std::size_t>(wanted));
-  std::optional<std::vector<Bytes>> devices = co_await std::move(reading);
-  if (!devices) co_return Result::idle;
-  auto judging = judge_devices(control, campaign, place_, std::move(*devices));
-  const std::optional<std::vector<JudgedDevice>> judged = co_await std::move(judging);
-  if (!judged) co_return Result::idle;
-  for (const JudgedDevice& each : *judged) ++counts_[rollout.stage_of(place_++)][each.health];
-  if (place_ < rollout.open_end()) co_return Result::counting;
+  auto counting = survey_.count_batch(control, campaign);
+  const bool is_counted = co_await std::move(counting);
+  if (!is_counted) co_return Result::idle;
+  if (survey_.place < rollout.open_end()) co_return Result::counting;
 
-  count_at_ = RequestClock::of_thread().now() +
-              std::max(survey_interval_min, survey_time_per_device * static_cast<int>(place_));
   const Bytes before = storage::encode_row(rollout);
   const bool was_paused = rollout.is_paused();
-  rollout.take_counts(std::exchange(counts_, {}));
-  if (campaign->stage == Campaign::Stage::running) rollout.decide(control->wall());
+  const bool is_running = campaign->stage == Campaign::Stage::running;
+  const std::uint64_t cost = rollout.open_end() * (is_running && !was_paused ? 1 : resting_factor);
+  count_at_ = RequestClock::of_thread().now() + scan_interval(cost);
+  rollout.take_counts(survey_.counts);
+  if (is_running && !was_paused && picks_devices(*campaign) &&
+      rollout.waits_for_offline_devices() &&
+      filler_.gives_up_stage(survey_.awake_at, control->wall())) {
+    campaign->sent = rollout.stages[rollout.open].first;
+    auto writing = write_campaign(control, campaign);
+    const bool is_written = co_await std::move(writing);
+    co_return is_written ? Result::changed : Result::failed;
+  }
+  if (is_running) {
+    const bool can_send = !picks_devices(*campaign) || !filler_.is_exhausted(rollout);
+    const WallMillis lifetime = parse_command(campaign->plan.command).value().expires_s * 1000;
+    rollout.decide(control->wall(), {campaign->sent, can_send, lifetime});
+  }
   if (storage::encode_row(rollout) == before) co_return Result::idle;
   auto storing = store_step(control, campaign);
   const Result result = co_await std::move(storing);

@@ -7,9 +7,22 @@
 // Used on shard 0. One for each rollout, owned by CampaignRunner. A new one begins its count anew.
 #pragma once
 
-#include "broker/api/commands/campaign.hpp"
+#include "broker/api/commands/stage_filler.hpp"
 
 namespace naru::broker {
+
+// Counts the devices of the open stages by their health, one batch at a time.
+struct StageSurvey {
+  // Returns false if a lane did not answer. REQUIRES: the campaign has a rollout.
+  awaitable<bool> count_batch(Control* control, const Campaign* campaign);
+
+  std::vector<StageCounts> counts;  // Of the devices before `place`.
+  std::uint64_t place = 0;
+  WallMillis awake_at = 0;  // The latest of the newest stage's offline devices.
+};
+
+// Returns the campaign with the present counts of its stages, or as it is if a lane did not answer.
+awaitable<Campaign> with_present_health(Control* control, Campaign campaign);
 
 class RolloutSteps {
  public:
@@ -21,13 +34,14 @@ class RolloutSteps {
   };
   // `api` takes the request that publishes an event. REQUIRES: the campaign has a rollout.
   awaitable<Result> step(Control* control, const Handler* api, Campaign* campaign);
+  StageFiller& filler() { return filler_; }
 
  private:
   awaitable<Result> count(Control* control, Campaign* campaign);
 
-  std::vector<StageCounts> counts_;  // Of the devices before `place_`.
-  std::uint64_t place_ = 0;
+  StageSurvey survey_;
   Instant count_at_;
+  StageFiller filler_;
 };
 
 }  // namespace naru::broker

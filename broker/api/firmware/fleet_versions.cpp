@@ -6,6 +6,7 @@
 #include "broker/api/call/fleet_calls.hpp"
 #include "broker/api/firmware/firmware_routes.hpp"
 #include "broker/fleet/device/state_condition.hpp"
+#include "broker/fleet/firmware/firmware_messages.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/version_order.hpp"
 
@@ -63,7 +64,8 @@ Answer answer_versions_call(Control* control, Json call) {
 
 Answer count_firmware_versions(Call call) {
   const bool has_field = call.request.query.contains("field");
-  const Bytes field = has_field ? text_parameter(call.request.query, "field") : "firmware";
+  const Bytes field =
+      has_field ? text_parameter(call.request.query, "field") : Bytes{firmware_field};
   if (!parse_version_field(field))
     co_return refuse(400, "field must name one reported value, such as firmware or modem.version");
   const Json request{{"op", "versions"}, {"field", field}};

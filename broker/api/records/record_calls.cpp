@@ -32,9 +32,15 @@ awaitable<std::optional<Value>> call_record_set(
 awaitable<std::optional<RecordSet::Verdict>> commit_record(Control* control,
                                                            RecordSet::Change change,
                                                            std::function<bool()> abandoned) {
+  return commit_records(control, {std::move(change)}, std::move(abandoned));
+}
+
+awaitable<std::optional<RecordSet::Verdict>> commit_records(Control* control,
+                                                            std::vector<RecordSet::Change> changes,
+                                                            std::function<bool()> abandoned) {
   const std::function<RecordSet::Verdict(RecordSet&, std::uint64_t)> apply =
-      [change](RecordSet& records, std::uint64_t request) {
-        return records.change(change, request);
+      [changes = std::move(changes)](RecordSet& records, std::uint64_t request) {
+        return records.change(changes, request);
       };
   const Patience patience{std::move(abandoned), record_busy_seconds};
   while (true) {

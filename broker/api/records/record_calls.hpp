@@ -13,7 +13,10 @@ namespace naru::broker {
 
 using RecordEntries = std::vector<RecordSet::Entry>;
 
-// Repeats the change for three seconds while other changes keep the record set busy.
+// Makes all changes or none. Repeats them for three seconds while others keep the record set busy.
+awaitable<std::optional<RecordSet::Verdict>> commit_records(Control* control,
+                                                            std::vector<RecordSet::Change> changes,
+                                                            std::function<bool()> abandoned);
 awaitable<std::optional<RecordSet::Verdict>> commit_record(Control* control,
                                                            RecordSet::Change change,
                                                            std::function<bool()> abandoned);

@@ -7,14 +7,6 @@
 
 namespace naru::broker {
 
-WallMillis newest_time(const StateLeaves& leaves, WallMillis limit) {
-  WallMillis newest = 0;
-  for (const StateLeaf& leaf : leaves) {
-    if (leaf.at <= limit) newest = std::max(newest, leaf.at);
-  }
-  return newest;
-}
-
 void StateReading::read(const AlertSet& set, const StateSection& reported, const FixFilter& fixes,
                         WallMillis now) {
   decoded_ = &reported.leaves();

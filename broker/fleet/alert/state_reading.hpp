@@ -21,9 +21,6 @@ struct FixHint {
   std::size_t latitude = 0, longitude = 0;
 };
 
-// Returns the time of the newest value, or 0. Times after `limit` are left out.
-WallMillis newest_time(const StateLeaves& leaves, WallMillis limit);
-
 class StateReading {
  public:
   struct Field {

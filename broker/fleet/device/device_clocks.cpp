@@ -42,8 +42,7 @@ std::optional<WallMillis> DeviceClocks::make_way(BytesView device, const Report&
   }
   const Report::Sample& last = report.samples.back();
   if (!blocks(last)) return earliest;
-  const WallMillis newest =
-      stated != 0 ? stated : std::ranges::max(reported.leaves(), {}, &StateLeaf::at).at;
+  const WallMillis newest = stated != 0 ? stated : newest_time(reported.leaves(), UINT64_MAX);
   if (!is_set_back(device, {last.measured_at(), arrival, newest})) return earliest;
   const WallMillis first = report.samples.front().measured_at();
   reported.set_all_back(first);

@@ -8,8 +8,7 @@
 //     stated, which is itself a value of the state. So only values that were dated by their arrival
 //     can block a report that states a later time, and they give way.
 //   - A buffer is uploaded faster than it was recorded. Reports that keep losing, and advance at
-//   the
-//     pace of the broker's clock, are live: the device's clock was set back.
+//     the pace of the broker's clock, are live: the device's clock was set back.
 //
 // Either can mistake a buffer for live reports, so the values that it lets in are unfit for guards
 // until the device's clock has passed the time of those that they have replaced.

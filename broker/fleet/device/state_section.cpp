@@ -120,6 +120,14 @@ Result<StateLeaves> flatten_patch(const JsonSpan& patch, bool is_desired,
   return std::move(flattener.leaves);
 }
 
+WallMillis newest_time(const StateLeaves& leaves, WallMillis limit) {
+  WallMillis newest = 0;
+  for (const StateLeaf& leaf : leaves) {
+    if (leaf.at <= limit) newest = std::max(newest, leaf.at);
+  }
+  return newest;
+}
+
 Bytes values_json(const StateLeaves& leaves) {
   return nested_json(leaves, [](const StateLeaf& leaf) { return BytesView{leaf.value}; });
 }

@@ -39,6 +39,8 @@ struct StateLeaf {
   }
 };
 using StateLeaves = std::vector<StateLeaf>;
+// Returns the time of the newest value, or 0. Times after `limit` are left out.
+WallMillis newest_time(const StateLeaves& leaves, WallMillis limit);
 
 // The reported values of a device on which no guard may rely. Its fields are a stored format.
 struct UnfitValues {

@@ -14,6 +14,8 @@
 namespace naru::broker {
 
 inline constexpr BytesView firmware_command = "naru-firmware";
+// The reported value that names the version which a device runs.
+inline constexpr BytesView firmware_field = "firmware";
 
 // Returns true for a valid name or version of a file. Such a word is safe in a path and in a URL.
 bool is_firmware_word(BytesView word);

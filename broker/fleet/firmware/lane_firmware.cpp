@@ -8,7 +8,6 @@
 #include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"
 #include "broker/text/json/json_object_writer.hpp"
-#include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 namespace {
@@ -137,7 +136,6 @@ void LaneFirmware::answer(LaneState& lane, const Bytes& device, const FirmwareRe
     starting_[lane.lane()][name_in(device, request.id)] = request;
     return commands_.step(lane, device, request.id, CommandState::running, true);
   } else {
-    NARU_INVARIANT(has_left(lane, *command));
     out.text("answer", "go");
   }
   replies_.add(device, {firmware_topic(device, "response"), out.finish(), presence->connection});
@@ -158,6 +156,19 @@ Bytes LaneFirmware::explain_delay(const CommandRow& command) const {
          firmware_topic(command.device, "#") + ".";
 }
 
+void LaneFirmware::on_report(const hop::StreamAppend& report, const ReportHead& head) {
+  // A will has the values of its CONNECT.
+  const storage::MessageView& message = report.message.message->view();
+  if (!message.is_will()) versions_.on_report(report.key, message.payload, head);
+}
+
+// The device's next report need not wait for the commit.
+void LaneFirmware::on_command_written(LaneState& /*lane*/, const CommandRow& command,
+                                      UnitDraft& /*unit*/) {
+  if (command.name == firmware_command && state_of(command) == CommandState::succeeded)
+    versions_.on_success(command);
+}
+
 // After a failed write, the device gets no answer and asks again.
 void LaneFirmware::on_command_settled(LaneState& lane, const CommandRow& command, bool has_failed) {
   auto& starting = starting_[lane.lane()];
@@ -171,6 +182,7 @@ void LaneFirmware::on_command_settled(LaneState& lane, const CommandRow& command
 void LaneFirmware::on_tick() {
   swept_ = static_cast<LaneId>((swept_ + 1) % cluster::lane_count);
   if (!context_.decides(swept_)) return;
+  versions_.sweep(swept_);
   Tickets& tickets = tickets_[swept_];
   std::erase_if(tickets.by_text,
                 [&](const auto& each) { return each.second.expires_at <= context_.store_now; });

@@ -5,13 +5,15 @@
 //
 // A download address ends in a random ticket, which only this leader knows. Each use passes the
 // gate again, so an address stops working with its command. The permission to install is stored as
-// the state `running` before the device gets it, and the command cannot be withdrawn after that.
+// the state `running` before the device gets it. That answer can be lost, so a running command can
+// still be withdrawn; the result of an installation that has begun is then a late result.
 //
 // No IO. Used on one shard. Owned by ShardFleet. A command has a few tickets, for an hour each.
 #pragma once
 
 #include <map>
 
+#include "broker/fleet/firmware/arrived_versions.hpp"
 #include "broker/fleet/firmware/firmware_messages.hpp"
 #include "broker/fleet/lane/device_protocol.hpp"
 #include "broker/session/command/command_gate.hpp"
@@ -38,19 +40,19 @@ class LaneFirmware final : public DeviceProtocol {
   std::optional<FirmwareImage> redeem(LaneState& lane, BytesView ticket) const;
   // Returns a job's document with addresses in place of its placeholders, if that is turned on.
   Bytes fill_placeholders(const verdict::Send& send, BytesView document);
+  ArrivedVersions& versions() { return versions_; }
 
   bool serve(const hop::StreamAppend& append) override;
-  // A device that only downloads has not begun to act.
+  void on_report(const hop::StreamAppend& report, const ReportHead& head) override;
+  // The device asks before each step, so it does not act on its acknowledgement.
   bool is_unacknowledged(const CommandRow& command) const override {
-    return command.name == firmware_command && state_of(command) <= CommandState::accepted;
+    return command.name == firmware_command;
   }
   bool progresses_while_accepted(const CommandRow& command) const override {
     return command.name == firmware_command;
   }
-  bool has_left(const LaneState& /*lane*/, const CommandRow& command) const override {
-    return command.name == firmware_command && state_of(command) == CommandState::running;
-  }
   Bytes explain_delay(const CommandRow& command) const override;
+  void on_command_written(LaneState& lane, const CommandRow& command, UnitDraft& unit) override;
   void on_command_settled(LaneState& lane, const CommandRow& command, bool has_failed) override;
   void on_tick() override;
 
@@ -79,6 +81,7 @@ class LaneFirmware final : public DeviceProtocol {
   LaneLocal<Tickets> tickets_{context_.leading};
   // By device and command: the requests that wait for the commit of `running`.
   LaneLocal<std::map<Bytes, FirmwareRequest>> starting_{context_.leading};
+  ArrivedVersions versions_{context_};
   LaneId swept_ = 0;
 };
 

@@ -11,6 +11,7 @@
 #include "broker/fleet/device/device_state.hpp"
 #include "broker/fleet/device/presence_row.hpp"
 #include "broker/fleet/lane/device_replies.hpp"
+#include "broker/rules/report_head.hpp"
 #include "broker/session/hop/hops_to_lane.hpp"
 #include "broker/session/leader/device_hooks.hpp"
 
@@ -24,6 +25,8 @@ class DeviceProtocol : public DeviceEvents, public CommandDelivery {
 
   // Serves a request and answers its append. Returns false if the topic is not of this protocol.
   virtual bool serve(const hop::StreamAppend& request) = 0;
+  // Called for each report that is acknowledged, in the order of arrival, and before its merge.
+  virtual void on_report(const hop::StreamAppend& /*report*/, const ReportHead& /*head*/) {}
   // Returns the protocol's own message for this change of presence, if it has one.
   virtual std::optional<Event> describe_presence(BytesView /*device*/,
                                                  const PresenceRow& /*row*/) const {

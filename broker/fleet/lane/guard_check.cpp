@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <set>
-#include "broker/fleet/alert/state_reading.hpp"
 #include "broker/rules/evidence.hpp"
 #include "storage/base/invariant.hpp"
 

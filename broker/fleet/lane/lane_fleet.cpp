@@ -98,6 +98,7 @@ bool LaneFleet::on_report(hop::StreamAppend& report, UnitDraft& unit) {
   }
   presence_.on_report(report);
   const ReportHead head = head_of_report(report);
+  for (DeviceProtocol* const protocol : enabled_) protocol->on_report(report, head);
   if (telemetry_.try_log(report, head, unit)) return true;
   telemetry_.on_unusual(report, head);
   return false;

@@ -4,28 +4,60 @@
 #include <algorithm>
 
 #include "broker/fleet/device/path_text.hpp"
+#include "broker/fleet/firmware/firmware_messages.hpp"
 #include "broker/session/command/command_ending.hpp"
 
 namespace naru::broker {
 namespace {
 
-// Returns how far the time of the device's newest value is behind the arrival of its last report.
-// Its clock may be behind, or count whole seconds.
-WallMillis lag_of_reports(const DeviceEvidence& device) {
-  const WallMillis arrival = device.context.reported_at;
-  WallMillis newest = 0;
-  for (const StateLeaf& leaf : device.reported.leaves()) newest = std::max(newest, leaf.at);
-  return arrival - std::min(arrival, newest);
+Bytes version_path() { return Bytes{firmware_field} + '\0'; }
+
+// A device may report the version 2.0 as a number.
+bool is_version(BytesView json, BytesView version) {
+  Bytes scratch;
+  const JsonSpan value = whole_json(json);
+  return (value.kind == JsonSpan::Kind::text ? said(value, scratch) : value.raw) == version;
 }
 
-// Only values that were reported after the success count, since the old version goes on reporting
-// during an installation.
-DeviceOutcome judge_reports(const DeviceEvidence& device, const StateCondition& condition,
-                            const StateCondition& negation) {
+// Returns the command's state, or the one that the device has reported after a withdrawal.
+CommandState reported_state_of(const CommandRow& command) {
+  const std::optional<CommandState> late = ending_of(command).reported_state;
+  return late && has_ended(*late) ? *late : state_of(command);
+}
+
+bool has_run(const CommandRow& command) {
+  return has_step(command, CommandState::running) ||
+         ending_of(command).reported_state == CommandState::running;
+}
+
+// An installation needs the permission that makes its command `running`.
+bool has_installed_nothing(const CommandRow& command) {
+  return command.name == firmware_command && !has_run(command);
+}
+
+// Returns the time of the success by the device's clock, which may be behind, or count whole
+// seconds. The device's newest value was measured when its last report arrived.
+WallMillis in_device_time(const DeviceEvidence& device, WallMillis succeeded_at) {
+  const WallMillis arrival = device.context.reported_at;
+  const WallMillis newest = newest_time(device.reported.leaves(), UINT64_MAX);
+  return succeeded_at - std::min(succeeded_at, arrival - std::min(arrival, newest));
+}
+
+DeviceOutcome judge_version(const StateSection& reported, WallMillis ended_at, BytesView version) {
+  using enum RolloutHealth;
+  const StateLeaf* const leaf = reported.find(version_path());
+  if (leaf == nullptr) return {healthy};
+  if (leaf->at < ended_at)
+    return {unconfirmed, "it has not reported firmware since its command succeeded"};
+  if (is_version(leaf->value, version)) return {healthy};
+  return {unhealthy,
+          "it reports firmware " + leaf->value.substr(0, 80) + ", not " + Bytes{version}};
+}
+
+DeviceOutcome judge_reports(const DeviceEvidence& device, WallMillis ended_at,
+                            const StateCondition& condition, const StateCondition& negation) {
   using enum RolloutHealth;
   const CommandRow& command = *device.command;
-  const WallMillis succeeded_at = command.steps.back().at;
-  const WallMillis ended_at = succeeded_at - std::min(succeeded_at, lag_of_reports(device));
   const auto is_later = [ended_at](const StateLeaf& leaf) { return leaf.at >= ended_at; };
   if (std::ranges::none_of(device.reported.leaves(), is_later))
     return {unconfirmed, "it has not reported since its command succeeded"};
@@ -44,34 +76,67 @@ DeviceOutcome judge_reports(const DeviceEvidence& device, const StateCondition& 
   return {is_false ? unhealthy : unconfirmed, std::move(failure)};
 }
 
+// Only values that were reported after the success count, since the old version goes on reporting
+// during an installation.
+DeviceOutcome judge_success(const DeviceEvidence& device, const HealthRule& rule) {
+  using enum RolloutHealth;
+  const CommandRow& command = *device.command;
+  const WallMillis ended_at = in_device_time(device, time_of_success(command).value_or(0));
+  StateSection reported = device.reported;
+  if (!device.arrived_version.empty()) {
+    reported.merge({{version_path(), Bytes{device.arrived_version}}}, ended_at,
+                   StateSection::Order::always_wins);
+  }
+  const std::optional<FirmwareImage> image =
+      command.name == firmware_command ? parse_firmware_payload(command.payload) : std::nullopt;
+  DeviceOutcome outcome{healthy};
+  if (rule.condition && rule.negation) {
+    outcome = judge_reports({&command, device.is_online, reported, device.context}, ended_at,
+                            *rule.condition, *rule.negation);
+  } else if (image) {
+    outcome = judge_version(reported, ended_at, image->version);
+  }
+  if (image && has_installed_nothing(command) &&
+      (outcome.health == healthy || !find_version(reported, image->version).empty()))
+    return {skipped, "it has installed nothing, since it already runs " + image->version};
+  outcome.has_acted = true;
+  return outcome;
+}
+
 DeviceOutcome judge_command(const DeviceEvidence& device, const HealthRule& rule) {
   using enum RolloutHealth;
   const CommandRow& command = *device.command;
-  const bool has_run = has_step(command, CommandState::running);
-  switch (state_of(command)) {
+  switch (reported_state_of(command)) {
     case CommandState::queued:
     case CommandState::sent:
     case CommandState::delivered:
     case CommandState::accepted: return {device.is_online ? in_progress : offline};
     case CommandState::running: return {unconfirmed, "it has sent no result", true};
     case CommandState::succeeded: break;
-    case CommandState::failed: return {failed, {}, has_run};
+    case CommandState::failed: return {failed, {}, has_run(command)};
     case CommandState::rejected: return {ending_of(command).is_by_guard() ? skipped : failed};
     case CommandState::expired:
       // A device that has only accepted its command may have waited for the guard or a pause.
-      if (has_run || (has_step(command, CommandState::delivered) &&
-                      !has_step(command, CommandState::accepted)))
-        return {silent, "its command expired without a result", has_run};
+      if (has_run(command) || (has_step(command, CommandState::delivered) &&
+                               !has_step(command, CommandState::accepted)))
+        return {silent, "its command expired without a result", has_run(command)};
       return {skipped};
     case CommandState::cancelled:
-    case CommandState::superseded:
-      return {skipped, {}, has_run || ending_of(command).reported_state >= CommandState::running};
+    case CommandState::superseded: return {skipped, {}, has_run(command)};
   }
-  DeviceOutcome outcome = rule.condition && rule.negation
-                              ? judge_reports(device, *rule.condition, *rule.negation)
-                              : DeviceOutcome{healthy};
-  outcome.has_acted = true;
-  return outcome;
+  return judge_success(device, rule);
+}
+
+// Returns true if the later command has changed the device, or may have.
+bool may_have_replaced(const CommandRow& later) {
+  const CommandState state = reported_state_of(later);
+  if (state == CommandState::succeeded) return !has_installed_nothing(later);
+  return has_run(later) && state != CommandState::failed && state != CommandState::rejected;
+}
+
+// Returns true if the later command has replaced the effect of the earlier one, or is going to.
+bool is_successor(const CommandRow& later) {
+  return !has_ended(state_of(later)) || (time_of_success(later) && may_have_replaced(later));
 }
 
 }  // namespace
@@ -85,12 +150,24 @@ Result<HealthRule> HealthRule::parse(const Bytes& healthy, WallMillis report_wit
   return HealthRule{std::move(*condition), std::move(*negation), report_within};
 }
 
+std::optional<WallMillis> time_of_success(const CommandRow& command) {
+  if (reported_state_of(command) != CommandState::succeeded) return std::nullopt;
+  return ending_of(command).reported_at.value_or(command.steps.back().at);
+}
+
+BytesView find_version(const StateSection& reported, BytesView version) {
+  const StateLeaf* const leaf = reported.find(version_path());
+  return leaf != nullptr && is_version(leaf->value, version) ? BytesView{leaf->value} : BytesView{};
+}
+
 DeviceOutcome judge_device(const DeviceEvidence& device, const HealthRule& rule, WallMillis now) {
   if (device.command == nullptr) return {};
-  if (device.successor != nullptr && state_of(*device.successor) >= CommandState::running)
-    return {RolloutHealth::skipped, "the command " + device.successor->id + " has replaced it"};
   DeviceOutcome outcome = judge_command(device, rule);
-  if (device.successor != nullptr) outcome.has_acted = false;
+  outcome.has_acted = outcome.has_acted && std::ranges::none_of(device.later, is_successor);
+  if (const auto later = std::ranges::find_if(device.later, may_have_replaced);
+      later != device.later.end())
+    return {RolloutHealth::skipped, "the command " + later->id + " has replaced it",
+            outcome.has_acted};
   if (outcome.health == RolloutHealth::unconfirmed &&
       now > device.command->steps.back().at + rule.report_within)
     outcome.health = RolloutHealth::silent;

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <array>
+#include <span>
 
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/session/command/ledger.hpp"
@@ -22,14 +23,17 @@ enum class RolloutHealth : std::uint8_t {
   unhealthy,
   silent,  // It was unconfirmed for too long.
   failed,
-  skipped,  // Its command has ended before it acted, or a later command has replaced its effect.
+  // It says nothing about the command: that has ended before the device acted, the device did not
+  // need it, or a later command has replaced its effect.
+  skipped,
 };
 inline constexpr auto rollout_health_names =
     std::to_array<BytesView>({"pending", "offline", "in_progress", "unconfirmed", "healthy",
                               "unhealthy", "silent", "failed", "skipped"});
 
 struct HealthRule {
-  // `healthy` is a condition, or empty if each success is healthy.
+  // `healthy` is a condition. Without one, each success is healthy, unless it is that of a firmware
+  // update and the device reports another version.
   static Result<HealthRule> parse(const Bytes& healthy, WallMillis report_within);
 
   // Neither holds while the condition is null, as for a value that was never reported.
@@ -39,8 +43,8 @@ struct HealthRule {
 
 struct DeviceOutcome {
   RolloutHealth health = RolloutHealth::pending;
-  Bytes reason{};          // Set if it is unconfirmed, unhealthy, silent or replaced.
-  bool has_acted = false;  // False again once it has a successor.
+  Bytes reason{};          // Set if it is unconfirmed, unhealthy, silent, current or replaced.
+  bool has_acted = false;  // False again once a later command is to replace the effect.
 };
 
 struct DeviceEvidence {
@@ -48,9 +52,15 @@ struct DeviceEvidence {
   bool is_online = false;
   const StateSection& reported;
   ConditionContext context{};
-  // The newest later command of the same group that is open or has succeeded, or null.
-  const CommandRow* successor = nullptr;
+  std::span<const CommandRow> later{};  // The later commands of the same group.
+  // The last `firmware` that has arrived since the success, as JSON. Empty if none is known.
+  BytesView arrived_version{};
 };
+
+// Returns when the device's result `succeeded` has arrived, also after a withdrawal.
+std::optional<WallMillis> time_of_success(const CommandRow& command);
+// Returns the device's reported `firmware` as JSON if it is this version, or else an empty string.
+BytesView find_version(const StateSection& reported, BytesView version);
 
 DeviceOutcome judge_device(const DeviceEvidence& device, const HealthRule& rule, WallMillis now);
 

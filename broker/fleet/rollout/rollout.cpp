@@ -36,8 +36,6 @@ Bytes title_of(std::size_t index) { return "stage " + std::to_string(index + 1);
 // Returns an empty string if the stage is no reason to halt.
 Bytes find_harm(const RolloutPlan& plan, const RolloutStage& stage, std::size_t index) {
   const StageCounts& counts = stage.counts;
-  if (counts[skipped] == stage.end - stage.first && !stage.is_accepted)
-    return "the commands of " + title_of(index) + " have all ended without a result";
   if (!is_too_many(plan, stage, bad_in(counts))) return {};
   Bytes text;
   for (const RolloutHealth health : {failed, unhealthy, silent}) {
@@ -52,14 +50,14 @@ Bytes find_harm(const RolloutPlan& plan, const RolloutStage& stage, std::size_t 
 // Returns an empty string if the stage has enough results.
 Bytes find_lack(const RolloutPlan& plan, const RolloutStage& stage) {
   const StageCounts& counts = stage.counts;
-  if (counts[pending] != 0) return "has " + std::to_string(counts[pending]) + " commands to send";
   const std::uint64_t results = counts[healthy] + bad_in(counts);
   const std::uint64_t needed = (reached_in(counts) * plan.enough_percent + 99) / 100;
   if (results < needed)
     return "has " + std::to_string(results) + " of the " + std::to_string(needed) +
            " results that it needs";
-  if (counts[healthy] == 0 && !stage.is_accepted) return "has no device that is online";
-  return {};
+  if (counts[healthy] != 0 || stage.is_accepted) return {};
+  if (counts[offline] == 0) return "waits for a device that is online";
+  return "has no result, and its devices are offline";
 }
 
 bool is_in_doubt(const RolloutPlan& plan, const RolloutStage& stage) {
@@ -120,35 +118,78 @@ std::uint64_t Rollout::count(RolloutHealth health) const {
 
 bool Rollout::has_waiting_devices() const { return count(offline) + count(in_progress) != 0; }
 
+bool Rollout::waits_for_offline_devices() const {
+  const StageCounts& counts = stages[open].counts;
+  return reached_in(counts) == 0 && counts[offline] != 0;
+}
+
 void Rollout::take_counts(std::vector<StageCounts> counts) {
   NARU_INVARIANT(counts.size() == open + 1);
   for (std::size_t i = 0; i <= open; ++i) stages[i].counts = std::move(counts[i]);
 }
 
-void Rollout::decide(WallMillis now) {
+void Rollout::decide(WallMillis now, const RolloutProgress& progress) {
+  // A pause protects nothing once later commands have replaced all that it could.
+  const std::uint64_t settled = count(skipped) + (phase == Phase::halted ? count(healthy) : 0);
+  if (settled == stages.back().end) {
+    phase = Phase::passed;
+    halt_reason.clear();
+    soaks_since = 0;
+  }
   // After the last stage, a halt still protects the devices that are late.
   if (is_paused() || (phase == Phase::passed && !has_waiting_devices())) return;
-  RolloutStage& stage = stages[open];
-  if (stage.opened_at == 0) stage.opened_at = now;
+  if (stages[open].opened_at == 0) stages[open].opened_at = now;
   for (std::size_t i = 0; i <= open; ++i) {
-    // The ledger can have erased the commands of a stage that has passed.
-    if ((i < open || phase == Phase::passed) && bad_in(stages[i].counts) == 0) continue;
-    halt_reason = find_harm(plan, stages[i], i);
-    if (halt_reason.empty()) continue;
-    pause();
-    phase = Phase::halted;
-    is_announced = false;
+    if (Bytes harm = find_harm(plan, stages[i], i); !harm.empty()) return halt(std::move(harm));
+  }
+  if (phase == Phase::passed) return;
+  const bool is_empty = reached_in(stages[open].counts) + stages[open].counts[offline] == 0;
+  if (is_empty && is_in_last_stage() && stages[open].counts[pending] == 0) {
+    phase = Phase::passed;
+    soaks_since = 0;
     return;
   }
-  if (phase == Phase::passed || !find_lack(plan, stage).empty()) return;
+  if (is_empty && !is_in_last_stage() && now >= stages[open].opened_at + progress.lifetime)
+    return halt(title_of(open) + " has had no result within the expiry of its commands");
+  replace_skipped_devices();
+  const RolloutStage& stage = stages[open];
+  if (stage.counts[healthy] == 0 && !stage.is_accepted) soaks_since = 0;
+  if ((stage.counts[pending] != 0 && progress.can_send) || !find_lack(plan, stage).empty()) return;
   if (soaks_since == 0) soaks_since = now;
   if (now < soaks_since + plan.soak_s * 1000 || is_in_doubt(plan, stage)) return;
   soaks_since = 0;
-  if (open + 1 == stages.size()) {
+  if (is_in_last_stage()) {
     phase = Phase::passed;
-  } else {
-    stages[++open].opened_at = now;
+    return;
   }
+  move_end(open, std::clamp(progress.sent, stage.first + 1, stage.end));
+  stages[++open].opened_at = now;
+  NARU_INVARIANT(is_valid());
+}
+
+void Rollout::halt(Bytes reason) {
+  pause();
+  phase = Phase::halted;
+  halt_reason = std::move(reason);
+  is_announced = false;
+}
+
+void Rollout::replace_skipped_devices() {
+  const std::uint64_t devices = stages.back().end;
+  const std::vector<RolloutStage> planned = begin(plan, devices).stages;
+  for (std::size_t i = open; i + 1 < std::min(stages.size(), planned.size()); ++i)
+    move_end(i, std::clamp(planned[i].end + count(skipped), stages[i].end, devices));
+  std::erase_if(stages, [devices](const RolloutStage& each) { return each.first == devices; });
+  NARU_INVARIANT(is_valid());
+}
+
+// The places that change their stage have no command yet.
+void Rollout::move_end(std::size_t index, std::uint64_t end) {
+  RolloutStage &stage = stages[index], &next = stages[index + 1];
+  stage.counts[pending] = std::max(stage.counts[pending] + end, stage.end) - stage.end;
+  stage.end = next.first = end;
+  next.end = std::max(next.end, end);
+  next.counts[pending] = next.end - next.first;
 }
 
 bool Rollout::pause() {
@@ -166,13 +207,15 @@ bool Rollout::resume() {
     stages[i].is_accepted = true;
     stages[i].accepted_bad = bad_in(stages[i].counts);
   }
+  // A stage without a result gets the whole time again.
+  if (reached_in(stages[open].counts) == 0) stages[open].opened_at = 0;
   phase = Phase::running;
   halt_reason.clear();
   followed = 0;
   return true;
 }
 
-Bytes Rollout::explain() const {
+Bytes Rollout::explain(bool picks_devices) const {
   switch (phase) {
     case Phase::passed: return {};
     case Phase::paused: return "an operator has paused it";
@@ -181,6 +224,8 @@ Bytes Rollout::explain() const {
   }
   const RolloutStage& stage = stages[open];
   Bytes lack = find_lack(plan, stage);
+  if (stage.counts[pending] != 0 && (!picks_devices || (lack.empty() && soaks_since == 0)))
+    lack = "has " + std::to_string(stage.counts[pending]) + " commands to send";
   if (lack.empty() && is_in_doubt(plan, stage))
     lack = "waits for the reports of " + std::to_string(stage.counts[unconfirmed]) + " devices";
   return title_of(open) + " " + (lack.empty() ? "is soaking" : lack);

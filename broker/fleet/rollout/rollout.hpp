@@ -6,6 +6,9 @@
 // A stage passes once it has had enough results for the time of the soak. Its unconfirmed devices
 // must then be too few to pause the rollout, even if all of them turn out bad.
 //
+// A skipped device is no evidence, so the open stage takes another one in its place. A stage that
+// passes before it is full leaves its free places to the next one.
+//
 // No IO. Values. Their fields are a stored format.
 #pragma once
 
@@ -72,6 +75,13 @@ struct RolloutStage {
   }
 };
 
+// What Rollout needs to know of its campaign.
+struct RolloutProgress {
+  std::uint64_t sent = 0;   // The devices before this place have the command.
+  bool can_send = true;     // Cleared while no device is awake for the open stage's free places.
+  WallMillis lifetime = 0;  // Of a command.
+};
+
 struct Rollout {
   enum class Phase : std::uint8_t { running, paused, halted, passed };  // It halts by itself.
   static constexpr std::uint64_t all_followed = UINT64_MAX;
@@ -91,25 +101,34 @@ struct Rollout {
   bool is_valid() const;
   bool is_paused() const { return phase == Phase::paused || phase == Phase::halted; }
   std::uint64_t open_end() const { return stages[open].end; }
+  bool is_in_last_stage() const { return open + 1 == stages.size(); }
   std::uint64_t count(RolloutHealth health) const;  // In the open stages.
   // Returns true if a device has the command, and has not begun to act.
   bool has_waiting_devices() const;
+  // Returns true if the open stage could only go on when one of its offline devices returns.
+  bool waits_for_offline_devices() const;
   std::size_t stage_of(std::uint64_t place) const;
 
   // Takes the present counts of all open stages.
   void take_counts(std::vector<StageCounts> counts);
   // Halts, or opens the next stage, by those counts.
-  void decide(WallMillis now);
+  void decide(WallMillis now, const RolloutProgress& progress);
   // Each returns false if the phase does not allow it.
   bool pause();
   bool resume();
   // Returns why the next stage does not open, or an empty string once the last has passed.
-  Bytes explain() const;
+  // `picks_devices` is set if the free places of a stage wait for devices that are online.
+  Bytes explain(bool picks_devices) const;
 
   template <class Archive>
   void fields(Archive& a) {
     a(plan, stages, open, phase, soaks_since, halt_reason, followed, is_announced);
   }
+
+ private:
+  void halt(Bytes reason);
+  void replace_skipped_devices();
+  void move_end(std::size_t index, std::uint64_t end);
 };
 
 }  // namespace naru::broker

@@ -711,6 +711,22 @@ void LaneCommands::erase(LaneState& lane, const CommandRow& row, UnitDraft& unit
   holds_.erase_pause(lane, row, unit);
 }
 
+// erase_at() counts from the expiry in store time, which means nothing else to an ended command.
+void LaneCommands::keep(LaneState& lane, const CommandRow& row) {
+  constexpr StoreMillis margin_min = 60'000, margin_max = 86'400'000;
+  const StoreMillis retention = context_.settings.limits.command_retention;
+  const StoreMillis margin = std::clamp(retention / 4, margin_min, margin_max);
+  if (!has_ended(state_of(row)) || !context_.decides(lane.lane()) ||
+      erase_at(row, retention) >= context_.store_now + retention + margin / 2 ||
+      latest_[lane.lane()].contains(name_in(row.device, row.id)))
+    return;
+  CommandRow kept = row;
+  kept.expires_at += context_.store_now + retention + margin - erase_at(row, retention);
+  UnitDraft unit{context_.units};
+  put_unannounced(lane, std::move(kept), unit);
+  unit.submit(false);
+}
+
 void LaneCommands::erase_result(LaneState& lane, const CommandRow& row, UnitDraft& unit) {
   NARU_CHECK(!latest_[lane.lane()].contains(name_in(row.device, row.id)));
   results_.forget(lane, row, unit);

@@ -113,6 +113,8 @@ class LaneCommands {
   bool is_writing(BytesView device) const;
   // Erases an ended command with its guard, its hold and its sender.
   void erase(LaneState& lane, const storage::CommandRow& row, UnitDraft& unit);
+  // Keeps an ended command for command_retention from now at least, in a unit of its own.
+  void keep(LaneState& lane, const storage::CommandRow& row);
   // Removes the values from the result, without a step or a notification.
   // REQUIRES: no record of the command is uncommitted.
   void erase_result(LaneState& lane, const storage::CommandRow& row, UnitDraft& unit);

@@ -44,33 +44,36 @@ void RecordSet::confirm(LaneState& lane, std::uint64_t request) {
   unit.submit(true);
 }
 
-RecordSet::Verdict RecordSet::change(const Change& change, std::uint64_t request) {
+RecordSet::Verdict RecordSet::change(std::span<const Change> changes, std::uint64_t request) {
   LaneState* const lane = open(request);
   if (lane == nullptr) return {};
   const RecordTable& table = lane->records();
-  const Bytes name = record_name(change.kind, change.name);
-  const RecordTable::Record* const stored = table.find(name);
-  const std::uint64_t current = stored != nullptr ? stored->version : 0;
-  const std::uint64_t newest = table.newest(), count = table.records().size();
-  const auto refuse = [&](Outcome outcome) {
-    confirm(*lane, request);
-    return Verdict{outcome, current};
-  };
-  if (change.if_version.value_or(current) != current) return refuse(Outcome::conflict);
-  if (current == 0 && !change.value) return refuse(Outcome::missing);
-  if (current == 0 && !has_capacity_for(table, name)) return refuse(Outcome::full);
-  if (is_busy(*lane)) return refuse(Outcome::busy);
-
-  storage::RecordRow row{name};
-  if (change.value) row = {name, newest + 1, *change.value};
+  std::uint64_t newest = table.newest(), count = table.records().size();
+  std::vector<storage::RecordRow> rows;
+  for (const Change& change : changes) {
+    const Bytes name = record_name(change.kind, change.name);
+    const RecordTable::Record* const stored = table.find(name);
+    const std::uint64_t current = stored != nullptr ? stored->version : 0;
+    const auto refuse = [&](Outcome outcome) {
+      confirm(*lane, request);
+      return Verdict{outcome, current};
+    };
+    if (change.if_version.value_or(current) != current) return refuse(Outcome::conflict);
+    if (current == 0 && !change.value) return refuse(Outcome::missing);
+    if (current == 0 && !has_capacity_for(table, name)) return refuse(Outcome::full);
+    if (is_busy(*lane)) return refuse(Outcome::busy);
+    ++newest;
+    count = count + (change.value ? 1 : 0) - (current != 0 ? 1 : 0);
+    rows.push_back(change.value ? storage::RecordRow{name, newest, *change.value}
+                                : storage::RecordRow{name});
+  }
   UnitDraft unit{context_.units};
-  unit.add(*lane, storage::record_row_body(row));
+  for (const storage::RecordRow& row : rows) unit.add(*lane, storage::record_row_body(row));
   last_change_ = lane->log().next();
-  unit.add(*lane, storage::record_totals_body(
-                      newest + 1, count + (change.value ? 1 : 0) - (current != 0 ? 1 : 0)));
+  unit.add(*lane, storage::record_totals_body(newest, count));
   unit.request(request);
   unit.submit(true);
-  return {Outcome::changed, newest + 1};
+  return {Outcome::changed, newest};
 }
 
 RecordSet::Entry RecordSet::get(BytesView kind, BytesView name, std::uint64_t request) {

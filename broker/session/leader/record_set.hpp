@@ -12,6 +12,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "broker/session/leader/lane_context.hpp"
@@ -60,7 +61,9 @@ class RecordSet {
   explicit RecordSet(LaneContext& context) : context_(context) {}
 
   // Each call completes `request` later. The returned value is valid only if that succeeds.
-  Verdict change(const Change& change, std::uint64_t request);
+  // Makes all changes or none. The verdict is that of the first that is refused, or of the last.
+  // REQUIRES: each names another record, and at most one creates a record.
+  Verdict change(std::span<const Change> changes, std::uint64_t request);
   Entry get(BytesView kind, BytesView name, std::uint64_t request);
   // Returns up to `limit` records whose names follow `after`, in order.
   std::vector<Entry> list(BytesView kind, BytesView after, std::size_t limit,

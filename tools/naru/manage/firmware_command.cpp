@@ -16,7 +16,8 @@ struct FirmwareOptions {
   Confirmation deletion;
   // Of a rollout.
   std::string pattern, list, id, guard, earlier;
-  std::uint64_t guard_age_s = 0, guard_for_s = 0, expires_s = 0;
+  std::uint64_t guard_age_s = 0, expires_s = 0;
+  std::optional<std::uint64_t> guard_for_s;
   bool waits = false;
   CampaignOptions campaign;
 };
@@ -81,7 +82,7 @@ CampaignStart firmware_start(const FirmwareOptions& options, const Json& name, b
   if (options.expires_s != 0) command["expires_s"] = options.expires_s;
   if (!options.guard.empty()) command["guard"] = {{"condition", options.guard}};
   if (options.guard_age_s != 0) command["guard"]["max_age_s"] = options.guard_age_s;
-  if (options.guard_for_s != 0) command["guard"]["for_s"] = options.guard_for_s;
+  if (options.guard_for_s) command["guard"]["for_s"] = *options.guard_for_s;
   CampaignStart start{{}, std::move(command), options.waits, json};
   start.fields["firmware"] = {{"name", name}, {"version", options.version}};
   return start;
@@ -134,7 +135,11 @@ void add_update_options(CLI::App& command, FirmwareOptions& options) {
   add_duration("--guard-age", options.guard_age_s,
                "The guard's values must be younger than this (default: 60s)")
       ->needs(guard);
-  add_duration("--guard-for", options.guard_for_s, "The guard must have held for this long")
+  command
+      .add_option("--guard-for", options.guard_for_s,
+                  "The guard must have held for this long; 0 for no time (default: 5m)")
+      ->type_name("DURATION")
+      ->transform(seconds_between(0, most_seconds))
       ->needs(guard);
   add_duration("--expires", options.expires_s,
                "Give a device this long to begin its installation (default: 7d)");

@@ -18,7 +18,8 @@ void RolloutOptions::add_flags(CLI::App& command) {
       ->type_name("DURATION")
       ->transform(seconds_between(0, month_seconds));
   add_nonempty(command, "--healthy", "CONDITION", healthy,
-               "What a device's reports must satisfy after its command has succeeded");
+               "What a device's reports must satisfy after its command has succeeded (default for "
+               "firmware: it reports the new version)");
   command
       .add_option("--report-within", report_within_s,
                   "The time that a device has for those reports (default: 1h)")
@@ -61,16 +62,15 @@ std::string stages_text(const Json& campaign) {
     table.add(std::move(row));
   }
   std::string text = table.text(Shape::aligned);
-  if (!campaign.at("ended_at").is_null())
-    text += "These are the counts at its end; `naru campaign results --health` has present ones.\n";
   if (rollout.at("reason").is_null()) return text;
   text += member_cell(campaign, "state") + ": " + member_cell(rollout, "reason");
   if (!rollout.at("soak_until").is_null())
     text += "; its soak ends at " + time_cell(rollout, "soak_until");
-  if (member_cell(campaign, "state") == "running" &&
-      rollout.at("stages").at(rollout.at("stage").get<std::size_t>() - 1).at("in_progress") !=
-          Json(0))
-    text += "\n`naru campaign results ID --health in_progress` says what each device waits for.";
+  const Json& open = rollout.at("stages").at(rollout.at("stage").get<std::size_t>() - 1);
+  const std::string waiting = open.at("in_progress") != Json(0) ? "in_progress" : "offline";
+  if (member_cell(campaign, "state") == "running" && open.at(waiting) != Json(0))
+    text +=
+        "\n`naru campaign results ID --health " + waiting + "` says what each device waits for.";
   return text + "\n";
 }
 
