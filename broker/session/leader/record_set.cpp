@@ -49,7 +49,7 @@ RecordSet::Verdict RecordSet::change(std::span<const Change> changes, std::uint6
   if (lane == nullptr) return {};
   const RecordTable& table = lane->records();
   std::uint64_t newest = table.newest(), count = table.records().size();
-  std::vector<storage::RecordRow> rows;
+  std::vector<storage::ConsumerPut> rows;
   for (const Change& change : changes) {
     const Bytes name = record_name(change.kind, change.name);
     const RecordTable::Record* const stored = table.find(name);
@@ -64,11 +64,11 @@ RecordSet::Verdict RecordSet::change(std::span<const Change> changes, std::uint6
     if (is_busy(*lane)) return refuse(Outcome::busy);
     ++newest;
     count = count + (change.value ? 1 : 0) - (current != 0 ? 1 : 0);
-    rows.push_back(change.value ? storage::RecordRow{name, newest, *change.value}
-                                : storage::RecordRow{name});
+    rows.push_back(storage::record_row_body(
+        change.value ? storage::RecordRow{name, newest, *change.value} : storage::RecordRow{name}));
   }
   UnitDraft unit{context_.units};
-  for (const storage::RecordRow& row : rows) unit.add(*lane, storage::record_row_body(row));
+  for (storage::ConsumerPut& row : rows) unit.add(*lane, std::move(row));
   last_change_ = lane->log().next();
   unit.add(*lane, storage::record_totals_body(newest, count));
   unit.request(request);
