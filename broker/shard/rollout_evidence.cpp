@@ -42,8 +42,7 @@ WallMillis find_awake_time(ShardCore& core, LaneState& lane, BytesView device,
 // A leader that has not seen the success believes the state, if a report has followed the success.
 BytesView find_arrived_version(ShardCore& core, const CommandRow& command, WallMillis succeeded_at,
                                const DeviceState& state) {
-  const std::optional<FirmwareImage> image =
-      command.name == firmware_command ? parse_firmware_payload(command.payload) : std::nullopt;
+  const std::optional<FirmwareImage> image = image_of(command);
   if (!image) return {};
   return core.firmware().versions().follow(
       command, state.last_report_at() > succeeded_at ? find_version(state.reported, image->version)

@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "broker/fleet/device/path_text.hpp"
-#include "broker/fleet/firmware/firmware_messages.hpp"
 #include "broker/session/command/command_ending.hpp"
 
 namespace naru::broker {
@@ -43,20 +42,23 @@ WallMillis in_device_time(const DeviceEvidence& device, WallMillis succeeded_at)
   return succeeded_at - std::min(succeeded_at, arrival - std::min(arrival, newest));
 }
 
-DeviceOutcome judge_version(const StateSection& reported, WallMillis ended_at, BytesView version) {
-  using enum RolloutHealth;
-  const StateLeaf* const leaf = reported.find(version_path());
-  if (leaf == nullptr) return {healthy};
-  if (leaf->at < ended_at)
-    return {unconfirmed, "it has not reported firmware since its command succeeded"};
-  if (is_version(leaf->value, version)) return {healthy};
-  return {unhealthy,
-          "it reports firmware " + leaf->value.substr(0, 80) + ", not " + Bytes{version}};
+// Returns the `firmware` that has followed the success, as JSON, or an empty string. An update of
+// the state is no report, and is dated by its arrival. A clock can be a little ahead, so another
+// version counts only when it cannot be from before the success.
+BytesView find_later_version(const DeviceEvidence& device, WallMillis succeeded_at,
+                             BytesView wanted) {
+  if (!device.arrived_version.empty()) return device.arrived_version;
+  const StateLeaf* const leaf = device.reported.find(version_path());
+  if (leaf == nullptr) return {};
+  const WallMillis doubt = is_version(leaf->value, wanted) ? 0 : clock_tolerance;
+  return leaf->at >= succeeded_at + doubt ? BytesView{leaf->value} : BytesView{};
 }
 
-DeviceOutcome judge_reports(const DeviceEvidence& device, WallMillis ended_at,
-                            const StateCondition& condition, const StateCondition& negation) {
+DeviceOutcome judge_reports(const DeviceEvidence& device, const HealthRule& rule,
+                            WallMillis ended_at) {
   using enum RolloutHealth;
+  if (!rule.condition || !rule.negation) return {healthy};
+  const StateCondition &condition = *rule.condition, &negation = *rule.negation;
   const CommandRow& command = *device.command;
   const auto is_later = [ended_at](const StateLeaf& leaf) { return leaf.at >= ended_at; };
   if (std::ranges::none_of(device.reported.leaves(), is_later))
@@ -76,28 +78,39 @@ DeviceOutcome judge_reports(const DeviceEvidence& device, WallMillis ended_at,
   return {is_false ? unhealthy : unconfirmed, std::move(failure)};
 }
 
+// The version goes by its arrival, since the reboot of an update often changes the device's clock.
+DeviceOutcome judge_update(const DeviceEvidence& device, const HealthRule& rule,
+                           WallMillis succeeded_at, const Bytes& wanted) {
+  using enum RolloutHealth;
+  const BytesView version = find_later_version(device, succeeded_at, wanted);
+  const bool reads_version =
+      !rule.condition ||
+      std::ranges::contains(rule.condition->fields().paths(), JsonPath{Bytes{firmware_field}});
+  if (version.empty() && reads_version && device.reported.has(version_path()))
+    return {unconfirmed, "it has not reported firmware since its command succeeded"};
+  if (!rule.condition) {
+    if (version.empty() || is_version(version, wanted)) return {healthy};
+    return {unhealthy, "it reports firmware " + Bytes{version.substr(0, 80)} + ", not " + wanted};
+  }
+  const WallMillis ended_at = in_device_time(device, succeeded_at);
+  StateSection reported = device.reported;
+  if (!version.empty())
+    reported.merge({{version_path(), Bytes{version}}}, ended_at, StateSection::Order::always_wins);
+  return judge_reports({device.command, device.is_online, reported, device.context}, rule,
+                       ended_at);
+}
+
 // Only values that were reported after the success count, since the old version goes on reporting
 // during an installation.
 DeviceOutcome judge_success(const DeviceEvidence& device, const HealthRule& rule) {
   using enum RolloutHealth;
   const CommandRow& command = *device.command;
-  const WallMillis ended_at = in_device_time(device, time_of_success(command).value_or(0));
-  StateSection reported = device.reported;
-  if (!device.arrived_version.empty()) {
-    reported.merge({{version_path(), Bytes{device.arrived_version}}}, ended_at,
-                   StateSection::Order::always_wins);
-  }
-  const std::optional<FirmwareImage> image =
-      command.name == firmware_command ? parse_firmware_payload(command.payload) : std::nullopt;
-  DeviceOutcome outcome{healthy};
-  if (rule.condition && rule.negation) {
-    outcome = judge_reports({&command, device.is_online, reported, device.context}, ended_at,
-                            *rule.condition, *rule.negation);
-  } else if (image) {
-    outcome = judge_version(reported, ended_at, image->version);
-  }
+  const WallMillis succeeded_at = time_of_success(command).value_or(0);
+  const std::optional<FirmwareImage> image = image_of(command);
+  DeviceOutcome outcome = image ? judge_update(device, rule, succeeded_at, image->version)
+                                : judge_reports(device, rule, in_device_time(device, succeeded_at));
   if (image && has_installed_nothing(command) &&
-      (outcome.health == healthy || !find_version(reported, image->version).empty()))
+      (outcome.health == healthy || !find_version(device.reported, image->version).empty()))
     return {skipped, "it has installed nothing, since it already runs " + image->version};
   outcome.has_acted = true;
   return outcome;
@@ -148,6 +161,10 @@ Result<HealthRule> HealthRule::parse(const Bytes& healthy, WallMillis report_wit
   auto negation = StateCondition::parse("not (" + healthy + ')');
   if (!negation) return negation.error();
   return HealthRule{std::move(*condition), std::move(*negation), report_within};
+}
+
+std::optional<FirmwareImage> image_of(const CommandRow& command) {
+  return command.name == firmware_command ? parse_firmware_payload(command.payload) : std::nullopt;
 }
 
 std::optional<WallMillis> time_of_success(const CommandRow& command) {

@@ -9,6 +9,7 @@
 #include <span>
 
 #include "broker/fleet/device/state_condition.hpp"
+#include "broker/fleet/firmware/firmware_messages.hpp"
 #include "broker/session/command/ledger.hpp"
 
 namespace naru::broker {
@@ -57,6 +58,8 @@ struct DeviceEvidence {
   BytesView arrived_version{};
 };
 
+// Returns the file that the command installs.
+std::optional<FirmwareImage> image_of(const CommandRow& command);
 // Returns when the device's result `succeeded` has arrived, also after a withdrawal.
 std::optional<WallMillis> time_of_success(const CommandRow& command);
 // Returns the device's reported `firmware` as JSON if it is this version, or else an empty string.

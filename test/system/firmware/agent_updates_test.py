@@ -26,7 +26,7 @@ from scripted_http import Response, ScriptedServer
 IMAGE = random.Random(1).randbytes(200_000)
 WAIT = 60  # Seconds, for each condition.
 SLOW = 20_000  # Bytes a second. A test acts during such a download.
-STOPPED = {"condition": "speed = 0", "max_age_s": 600}
+STOPPED = {"condition": "speed = 0", "for_s": 0, "max_age_s": 600}
 RECORD = 'echo "$2:$3:$(sha256sum < "$1" | cut -c 1-64)" >> runs'
 INSTALL = 'echo "$3" > running'
 AWAIT_GO = "while [ ! -e go ] && [ -e running ]; do sleep 0.05; done"

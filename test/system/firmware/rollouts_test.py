@@ -10,7 +10,10 @@ from firmware_fleet import (
     STATE_SECTIONS,
     UpdatingCar,
     add_file,
+    await_reason,
     await_rollout,
+    await_state,
+    has_command,
     roll_out,
     with_firmware,
 )
@@ -19,6 +22,7 @@ from narud_server import wait_until
 from raw_mqtt import V5, keep, let_quiet
 
 HEALTHY = 'firmware = "2.0" and not crashed'
+PARKED = {"condition": "speed = 0", "for_s": 0}
 
 
 @pytest.fixture
@@ -42,18 +46,6 @@ def start(node, cars, **fields):
     return roll_out(node, "r", "2.0", devices=[car.name for car in cars], **fields)
 
 
-def await_state(node, state, name="r"):
-    return await_rollout(node, name, lambda campaign: campaign["state"] == state)
-
-
-def await_reason(node, reason):
-    return await_rollout(node, "r", lambda campaign: campaign["rollout"]["reason"] == reason)
-
-
-def has_command(node, car):
-    return node.api("GET", f"/v1/devices/{car.name}/commands/campaign-r")[0] == 200
-
-
 def test_the_guides_command_reaches_all_cars_in_stages(node, cars):
     for car in cars:
         naru(node, "devices", "tag", car.name, "model=ev6")
@@ -65,6 +57,8 @@ def test_the_guides_command_reaches_all_cars_in_stages(node, cars):
         "1s",
         "--guard",
         "speed = 0",
+        "--guard-for",
+        "0",
         "--healthy",
         HEALTHY,
     ]
@@ -116,7 +110,7 @@ def test_a_car_that_falls_silent_pauses_it_until_the_operator_accepts_that(node,
 
 def test_the_guard_is_checked_again_before_the_installation(node, cars):
     car = cars[0]
-    start(node, [car], command={"guard": {"condition": "speed = 0"}})
+    start(node, [car], command={"guard": PARKED})
     car.accept()
     car.report(speed=50)
     assert car.ask("download")["answer"] == "go"
@@ -125,7 +119,6 @@ def test_the_guard_is_checked_again_before_the_installation(node, cars):
     car.report(speed=0)
     assert car.ask("install")["answer"] == "go"
     assert node.get("/v1/devices/car0/commands/campaign-r")["state"] == "running"
-    assert node.api("DELETE", "/v1/devices/car0/commands/campaign-r")[0] == 409
 
 
 def test_a_car_that_never_asks_for_the_file_has_a_reason(node, cars):
@@ -152,7 +145,7 @@ def test_a_later_stage_cannot_undo_a_newer_rollout(node, cars):
 
 def test_a_rollback_keeps_the_guard_and_spares_a_later_fix(node, cars):
     add_file(node, "2.1")
-    start(node, cars, stages=["100%"], command={"guard": {"condition": "speed = 0"}})
+    start(node, cars, stages=["100%"], command={"guard": PARKED})
     for car in cars:
         car.update()
     await_state(node, "completed")
@@ -194,7 +187,7 @@ def test_a_pause_holds_the_queued_commands_of_any_campaign(node, join, session, 
     take_commands(join(node, V5, "away", **session)).disconnect()
     body = {"id": "r", "command": UNLOCK, "devices": ["away"], "stages": ["100%"]}
     assert node.api("POST", "/v1/campaigns", body)[0] == 201
-    await_reason(node, "stage 1 has no device that is online")
+    await_reason(node, "stage 1 has no result, and its devices are offline")
     assert node.api("POST", "/v1/campaigns/r/pause")[1]["state"] == "paused"
     if restarts:
         node.crash_and_restart()

@@ -50,6 +50,18 @@ def await_rollout(broker, name, condition, deadline=30):
     return wait_until(check, deadline, f"the rollout {name}")
 
 
+def await_state(broker, state, name="r"):
+    return await_rollout(broker, name, lambda campaign: campaign["state"] == state)
+
+
+def await_reason(broker, reason):
+    return await_rollout(broker, "r", lambda campaign: campaign["rollout"]["reason"] == reason)
+
+
+def has_command(broker, car):
+    return broker.api("GET", f"/v1/devices/{car.name}/commands/campaign-r")[0] == 200
+
+
 def fetch(url, method="GET", context=None, **headers):
     """Returns the status, the headers and the body. It follows redirects."""
     opener = urllib.request.build_opener(
@@ -91,11 +103,15 @@ class UpdatingCar:
         assert {name: answer[name] for name in request} == request
         return answer
 
-    def update(self, crashed=False):
-        """Installs the next command's file, and then reports its version."""
+    def install(self):
+        """Installs the next command's file, and returns its version."""
         file = self.accept()
         content = fetch(self.ask("download")["url"])[2]
         assert hashlib.sha256(content).hexdigest() == file["sha256"]
         assert self.ask("install")["answer"] == "go"
         self.reply("succeeded")
-        self.report(firmware=file["version"], crashed=crashed)
+        return file["version"]
+
+    def update(self, crashed=False):
+        """Installs the next command's file, and then reports its version."""
+        self.report(firmware=self.install(), crashed=crashed)
