@@ -8,7 +8,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
     max_age_s:int The greatest age of each value that the condition reads; 60 by default
     any_age:bool Accept values of any age. Not with `max_age_s`, `wait` or `for_s`.
     wait:bool Keep the command queued until the condition holds
-    for_s:int For how long the device's reports must show that the condition has held. Needs `wait`.)"},
+    for_s:int For how long the device's reports must show that the condition has held. Needs `wait`. With `firmware`, 300 by default, and 0 turns it off.)"},
   {"MappingRequest", "How commands reach devices that speak their own topics", R"(
     match!any The pattern of its devices, or a list of patterns
     command:any The command name to which it applies, or a list of names; by default all
@@ -112,7 +112,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
     firmware:FirmwareName
     stages:[any] Growing shares or numbers of devices that end with "100%", such as [5, "10%", "100%"]
     soak_s:int For how long a stage waits once it has enough results
-    healthy:str A condition on the reports of a device after its command has succeeded
+    healthy:str A condition on the reports of a device after its command has succeeded. With `firmware`, by default a reported `firmware` must be the new version.
     report_within_s:int The time that a device has for those reports; 3,600 by default
     enough_percent:int The share of a stage's reached devices that must have a result; 80 by default
     pause_percent:int The share of them that pauses the rollout by being bad; 10 by default)"},
@@ -127,7 +127,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
     unhealthy!int They have succeeded, and do not satisfy it
     silent!int They were unconfirmed for more than `report_within_s`
     failed!int They have reported `failed` or `rejected`
-    skipped!int Their commands have ended before they acted)"},
+    skipped!int They are no evidence: they have not acted, had the version already, or have had a later command)"},
   {"Rollout", "The stages of a campaign", R"(
     stage!int The newest open stage, from 1
     stages![RolloutStage]
