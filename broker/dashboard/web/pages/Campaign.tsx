@@ -167,7 +167,7 @@ function RolloutCards({ campaign }: { campaign: Campaign }) {
           <Message text={rollout.reason} />
         </Note>
       )}
-      <Stages rollout={rollout} />
+      <Stages rollout={rollout} version={campaign.firmware?.version} />
       <UnhealthyDevices id={id} rollout={rollout} />
     </>
   );

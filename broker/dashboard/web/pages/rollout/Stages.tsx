@@ -21,8 +21,9 @@ function StageResults({ stage }: { stage: Stage }) {
   );
 }
 
-export function Stages({ rollout }: { rollout: Rollout }): VNode {
+export function Stages({ rollout, version }: { rollout: Rollout; version?: string }): VNode {
   const { stages, healthy, soak_s } = rollout;
+  const byDefault = `the command succeeds${version ? `, and a reported firmware is ${version}` : ""}`;
   return (
     <Card title="Stages" flush>
       <ol class="stages">
@@ -49,7 +50,7 @@ export function Stages({ rollout }: { rollout: Rollout }): VNode {
       <div class="body">
         <Facts
           rows={[
-            ["Healthy if", healthy ? <code>{healthy}</code> : "the command succeeds"],
+            ["Healthy if", healthy ? <code>{healthy}</code> : byDefault],
             ["Must report within", exactDuration(rollout.report_within_s)],
             ["Results needed", `${rollout.enough_percent} %`],
             ["Soak", soak_s ? exactDuration(soak_s) : "none"],
