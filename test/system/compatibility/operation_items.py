@@ -142,7 +142,11 @@ def check_operations(node, ca):
     await_record_set(node)
     await_offline_unit(node)
     answers = read_answers(node)
-    for path, then in json.loads((ca.home / "operations.json").read_text()).items():
+    recorded = json.loads((ca.home / "operations.json").read_text())
+    # Release 0.5.0 gave an offline device no reason.
+    recorded["campaigns/update/results"]["results"][1]["health_reason"] = (
+        "The device is offline. Its rollout is paused.")
+    for path, then in recorded.items():
         assert without_new_fields(answers[path], then) == then, f"{answers[path]} was {then}"
 
 
