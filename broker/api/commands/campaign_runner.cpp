@@ -119,6 +119,25 @@ CampaignRunner::Pace& CampaignRunner::pace_of(const Campaign& campaign) {
   return paces_.try_emplace(campaign.id, Pace{1, now, now}).first->second;
 }
 
+awaitable<Campaign> CampaignRunner::with_present_health(Campaign campaign) {
+  if (!campaign.rollout || campaign.ended_at == 0) co_return campaign;
+  const Instant now = RequestClock::of_thread().now();
+  if (now >= pace_of(campaign).health_until) {
+    StageSurvey survey;
+    while (survey.place < end_of_open(campaign)) {
+      auto counting = survey.count_batch(&control_, &campaign);
+      const bool is_counted = co_await std::move(counting);
+      if (!is_counted) co_return campaign;
+    }
+    Pace& pace = pace_of(campaign);  // A round may have erased it meanwhile.
+    pace.health = std::move(survey.counts);
+    pace.health_until = now + Millis{survey.place};
+  }
+  if (campaign.rollout && pace_of(campaign).health.size() == campaign.rollout->open + 1)
+    campaign.rollout->take_counts(pace_of(campaign).health);
+  co_return campaign;
+}
+
 awaitable<Duration> CampaignRunner::advance(Campaign campaign) {
   const WallMillis now = control_.wall();
   if (campaign.stage == Stage::running && now < campaign.plan.start_at) {

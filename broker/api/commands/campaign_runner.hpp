@@ -39,14 +39,20 @@ class CampaignRunner {
   // locked. The id stays locked as long as the result lives.
   std::shared_ptr<void> try_lock(const Bytes& id);
   KeptSelections& selections() { return selections_; }
+  // An ended rollout stores the counts of its end, but its results follow the devices' reports.
+  // Returns it with counts that do too, unless a lane did not answer. Those of a large rollout are
+  // used for a millisecond per device, since a dashboard asks every second.
+  awaitable<Campaign> with_present_health(Campaign campaign);
 
  private:
   struct Pace {
     double credit = 1;  // The commands that the rate allows now.
     Instant credited_at, count_at;
     RolloutSteps stages{};
-    CampaignRamp ramp{};       // Limits only a campaign with an abort threshold.
-    bool is_scanning = false;  // Set by send() if it wants the next round at once.
+    CampaignRamp ramp{};                // Limits only a campaign with an abort threshold.
+    bool is_scanning = false;           // Set by send() if it wants the next round at once.
+    std::vector<StageCounts> health{};  // For with_present_health(), until the next instant.
+    Instant health_until{};
   };
 
   Pace& pace_of(const Campaign& campaign);

@@ -36,19 +36,17 @@ HttpResponse lane_unreachable() {
                 "a node with some of the devices did not answer; see naru status, then try again");
 }
 
-// The stored totals lag behind by a few seconds, or by minutes once the campaign has ended. The
-// stored health is that of its end.
-Answer answer_with_totals(Control* control, Campaign campaign) {
+// The stored totals lag behind by a few seconds, or by minutes once the campaign has ended.
+Answer answer_with_totals(const Call* call, Campaign campaign) {
+  Control* const control = call->control;
   CommandCounts counts;
   if (campaign.ended_at == 0 || can_get_late_results(campaign)) {
     auto counting = count_commands(control, campaign.command_id());
     counts = co_await std::move(counting);
     if (counts.gaps.lanes.none()) campaign.use_counts(std::move(counts.by_state));
   }
-  if (campaign.ended_at != 0) {
-    auto judging = with_present_health(control, std::move(campaign));
-    campaign = co_await std::move(judging);
-  }
+  auto judging = call->campaigns->with_present_health(std::move(campaign));
+  campaign = co_await std::move(judging);
   Json body = campaign_json(campaign, control->wall());
   counts.gaps.add_to(body);
   co_return reply(body);
@@ -354,7 +352,7 @@ Answer post_campaign(Call call) {
     co_return refuse(409, "the id '" + campaign->id + "' is already used by another campaign");
   }
   if (campaign->stage != Campaign::Stage::preparing) {
-    Answer repeating = answer_with_totals(call.control, std::move(*campaign));
+    Answer repeating = answer_with_totals(&call, std::move(*campaign));
     HttpResponse response = co_await std::move(repeating);
     co_return response;
   }
@@ -386,7 +384,7 @@ Answer get_campaign(Call call) {
   std::optional<Campaign> campaign = co_await std::move(reading);
   if (!campaign) co_return not_committed();
   if (campaign->version == 0) co_return no_such_campaign(campaign->id);
-  Answer answering = answer_with_totals(call.control, std::move(*campaign));
+  Answer answering = answer_with_totals(&call, std::move(*campaign));
   HttpResponse response = co_await std::move(answering);
   co_return response;
 }
@@ -407,7 +405,7 @@ Answer cancel_campaign(Call call) {
     is_cancelled = campaign->stage == Campaign::Stage::cancelled;
     if (is_cancelled) {
       if (is_withdrawn(*campaign)) {
-        Answer answering = answer_with_totals(call.control, std::move(*campaign));
+        Answer answering = answer_with_totals(&call, std::move(*campaign));
         HttpResponse response = co_await std::move(answering);
         co_return response;
       }

@@ -86,18 +86,6 @@ awaitable<bool> StageSurvey::count_batch(Control* control, const Campaign* campa
   co_return true;
 }
 
-awaitable<Campaign> with_present_health(Control* control, Campaign campaign) {
-  if (!campaign.rollout) co_return campaign;
-  StageSurvey survey;
-  while (survey.place < campaign.rollout->open_end()) {
-    auto counting = survey.count_batch(control, &campaign);
-    const bool is_counted = co_await std::move(counting);
-    if (!is_counted) co_return campaign;
-  }
-  campaign.rollout->take_counts(std::move(survey.counts));
-  co_return campaign;
-}
-
 awaitable<StepResult> RolloutSteps::step(Control* control, const Handler* api, Campaign* campaign) {
   if (!campaign->rollout) co_return Result::idle;
   Rollout* const rollout = &*campaign->rollout;

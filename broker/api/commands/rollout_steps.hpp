@@ -21,9 +21,6 @@ struct StageSurvey {
   WallMillis awake_at = 0;  // The latest of the newest stage's offline devices.
 };
 
-// Returns the campaign with the present counts of its stages, or as it is if a lane did not answer.
-awaitable<Campaign> with_present_health(Control* control, Campaign campaign);
-
 class RolloutSteps {
  public:
   enum class Result : std::uint8_t {

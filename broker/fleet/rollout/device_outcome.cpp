@@ -51,7 +51,8 @@ BytesView find_later_version(const DeviceEvidence& device, WallMillis succeeded_
   const StateLeaf* const leaf = device.reported.find(version_path());
   if (leaf == nullptr) return {};
   const WallMillis doubt = is_version(leaf->value, wanted) ? 0 : clock_tolerance;
-  return leaf->at >= succeeded_at + doubt ? BytesView{leaf->value} : BytesView{};
+  // A report in the millisecond of the success can have come before it.
+  return leaf->at > succeeded_at + doubt ? BytesView{leaf->value} : BytesView{};
 }
 
 DeviceOutcome judge_reports(const DeviceEvidence& device, const HealthRule& rule,

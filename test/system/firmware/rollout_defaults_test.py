@@ -238,6 +238,7 @@ def test_a_cancellation_stops_a_running_update_and_records_its_result(garage):
     assert cars[0].ask("install")["answer"] == "stop"
     await_rollout(node, "r", lambda campaign: campaign["ended_at"])
     cars[1].reply("failed")
+    garage.clock.skip(1)
     results, campaign = garage.results(), node.get("/v1/campaigns/r")
     assert [each["health"] for each in results] == ["skipped", "failed", "skipped"]
     assert [each["state"] for each in results] == ["cancelled"] * 3
@@ -277,6 +278,7 @@ def test_the_counts_of_an_ended_rollout_follow_its_list(garage):
         car.update()
     await_state(garage.node, "completed")
     cars[0].report(firmware="1.0")
+    garage.clock.skip(1)
     campaign = garage.node.get("/v1/campaigns/r")
     for health in ("healthy", "unhealthy"):
         assert counted(campaign, health) == len(garage.results(query=f"health={health}")) == 1
