@@ -101,7 +101,10 @@ awaitable<StepResult> RolloutSteps::step(Control* control, const Handler* api, C
     auto storing = store_step(control, campaign);
     co_return co_await std::move(storing);
   }
-  if (RequestClock::of_thread().now() < count_at_) co_return Result::idle;
+  const bool decides = is_running && !rollout->is_paused();
+  const Duration interval = scan_interval(rollout->open_end() * (decides ? 1 : resting_factor));
+  if (counted_at_ && RequestClock::of_thread().now() < *counted_at_ + interval)
+    co_return Result::idle;
   auto counting = count(control, campaign);
   co_return co_await std::move(counting);
 }
@@ -117,8 +120,7 @@ awaitable<StepResult> RolloutSteps::count(Control* control, Campaign* campaign) 
   const Bytes before = storage::encode_row(rollout);
   const bool was_paused = rollout.is_paused();
   const bool is_running = campaign->stage == Campaign::Stage::running;
-  const std::uint64_t cost = rollout.open_end() * (is_running && !was_paused ? 1 : resting_factor);
-  count_at_ = RequestClock::of_thread().now() + scan_interval(cost);
+  counted_at_ = RequestClock::of_thread().now();
   rollout.take_counts(survey_.counts);
   if (is_running && !was_paused && picks_devices(*campaign) &&
       rollout.waits_for_offline_devices() &&

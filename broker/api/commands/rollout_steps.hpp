@@ -37,7 +37,7 @@ class RolloutSteps {
   awaitable<Result> count(Control* control, Campaign* campaign);
 
   StageSurvey survey_;
-  Instant count_at_;
+  std::optional<Instant> counted_at_;  // When the last count ended.
   StageFiller filler_;
 };
 
