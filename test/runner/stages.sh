@@ -39,7 +39,7 @@ WORKERS=${WORKERS:-$((4 * JOBS))}
 POWER_PLANTS=(no_sync ack_before_commit forget_dedup reuse_packet_id clear_before_write)
 # The search for a rare planted fault starts at a seed that has found it, and goes on from there.
 declare -A FIRST_SEED=([ack_spooled_early]=126 [forget_clears]=20 [publish_unasked]=10
-  [ack_before_majority]=24 [remove_unchecked]=38 [command_unheard_device]=7 [install_unchecked]=11)
+  [ack_before_majority]=24 [remove_unchecked]=38 [command_unheard_device]=7)
 
 is_long() { [ "$NARU_TEST_MODE" = long ]; }
 

@@ -109,7 +109,7 @@ const std::vector<FleetPlant> fleet_plants{
     {"keep_ended_queued", keep_ended_queued, "commands garages"},
     {"copy_without_guard", copy_without_guard, "commands guards gateway"},
     {"job_without_guard", job_without_guard, "commands guards jobs"},
-    {"install_unchecked", install_unchecked, "rollouts",
+    {"install_unchecked", install_unchecked, "rollouts rollout-guard",
      "cluster bad-firmware restore wrong-clock"},
     {"skip_stages", skip_stages, "rollouts bad-firmware", "cluster restore wrong-clock"},
     {"ignore_late_reply", ignore_late_reply, "commands"},
