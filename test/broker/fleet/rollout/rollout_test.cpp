@@ -223,6 +223,10 @@ TEST_CASE("rollout: without a condition, a device that reports a version must re
   CHECK(health_with(R"("2.0")") == healthy);
   CHECK(health_with("2.0") == healthy);
   CHECK(health_with(R"("1.0")") == unhealthy);
+  // In the millisecond of the success, the report can have come first.
+  reported.merge(flatten_patch(whole_json(R"({"firmware":"2.0"})")).value(), 200,
+                 StateSection::Order::wins_ties);
+  CHECK(health_with("") == unconfirmed);
 }
 
 TEST_CASE("rollout: a device that has installed nothing is no evidence") {
