@@ -211,7 +211,7 @@ Json campaign_json(const Campaign& campaign, WallMillis now) {
             {"ended_at", number(campaign.ended_at)},
             {"devices", campaign.devices},
             {"firmware", nullptr},
-            {"rollout", rollout_json(campaign)}};
+            {"rollout", rollout_json(campaign, now)}};
   if (const std::optional<FirmwareImage> image = firmware_of(plan))
     json["firmware"] = {{"name", image->name}, {"version", image->version}};
   add_sender(json, campaign.sender, campaign.id);

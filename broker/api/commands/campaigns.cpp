@@ -280,7 +280,7 @@ Answer create_campaign(Call call, Campaign campaign, CampaignRequest request) {
   if (devices->empty()) co_return refuse_empty_selection(slips);
   // So that a stage is no block of similar ids.
   if (request.rollout && !request.plan.pattern.empty())
-    std::ranges::shuffle(*devices, std::mt19937_64{std::random_device{}()});
+    std::ranges::shuffle(*devices, std::mt19937_64{call.control->wall()});
   Answer storing =
       store_campaign(std::move(call), std::move(campaign), std::move(*devices), std::move(slips));
   HttpResponse response = co_await std::move(storing);

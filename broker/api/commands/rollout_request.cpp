@@ -126,18 +126,19 @@ std::optional<FirmwareImage> firmware_of(const CampaignPlan& plan) {
   return parse_firmware_payload(command->payload);
 }
 
-Json rollout_json(const Campaign& campaign) {
+Json rollout_json(const Campaign& campaign, WallMillis now) {
   if (!campaign.rollout) return nullptr;
   const Rollout& rollout = *campaign.rollout;
   const RolloutPlan& plan = rollout.plan;
   const bool is_running = campaign.stage == Campaign::Stage::running;
-  const Bytes reason = is_running && rollout.is_valid() ? rollout.explain(picks_devices(campaign))
-                                                        : rollout.halt_reason;
+  const Bytes reason = is_running && rollout.is_valid()
+                           ? rollout.explain(picks_devices(campaign), now)
+                           : rollout.halt_reason;
   const bool soaks = is_running && rollout.soaks_since != 0;
   Json json{{"stage", rollout.open + 1},
             {"stages", Json::array()},
             {"reason", reason.empty() ? Json{} : Json(reason)},
-            {"soak_until", soaks ? Json(rollout.soaks_since + plan.soak_s * 1000) : Json{}},
+            {"soak_until", soaks ? Json(rollout.soak_end()) : Json{}},
             {"soak_s", plan.soak_s},
             {"healthy", plan.healthy.empty() ? Json{} : Json(plan.healthy)},
             {"report_within_s", plan.report_within_s},

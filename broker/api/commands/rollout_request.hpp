@@ -18,6 +18,6 @@ void set_firmware_payload(CampaignPlan& plan, const FirmwareImage& image);
 std::optional<FirmwareImage> firmware_of(const CampaignPlan& plan);
 
 // Returns null for a campaign without stages.
-Json rollout_json(const Campaign& campaign);
+Json rollout_json(const Campaign& campaign, WallMillis now);
 
 }  // namespace naru::broker

@@ -80,8 +80,10 @@ awaitable<bool> StageSurvey::count_batch(Control* control, const Campaign* campa
   for (const JudgedDevice& each : *judged) {
     const std::size_t stage = rollout.stage_of(place++);
     ++counts[stage][each.health];
-    if (stage == rollout.open && each.health == RolloutHealth::offline)
-      awake_at = std::max(awake_at, each.awake_at);
+    if (stage != rollout.open) continue;
+    if (each.health == RolloutHealth::offline) awake_at = std::max(awake_at, each.awake_at);
+    const bool has_survived = rollout.soaks_since != 0 && each.awake_at >= rollout.soak_end();
+    if (each.health == RolloutHealth::healthy && has_survived) ++survivors;
   }
   co_return true;
 }
@@ -133,7 +135,7 @@ awaitable<StepResult> RolloutSteps::count(Control* control, Campaign* campaign) 
   if (is_running) {
     const bool can_send = !picks_devices(*campaign) || !filler_.is_exhausted(rollout);
     const WallMillis lifetime = parse_command(campaign->plan.command).value().expires_s * 1000;
-    rollout.decide(control->wall(), {campaign->sent, can_send, lifetime});
+    rollout.decide(control->wall(), {campaign->sent, can_send, lifetime, survey_.survivors});
   }
   if (storage::encode_row(rollout) == before) co_return Result::idle;
   auto storing = store_step(control, campaign);

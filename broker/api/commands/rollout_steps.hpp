@@ -18,7 +18,8 @@ struct StageSurvey {
 
   std::vector<StageCounts> counts;  // Of the devices before `place`.
   std::uint64_t place = 0;
-  WallMillis awake_at = 0;  // The latest of the newest stage's offline devices.
+  WallMillis awake_at = 0;      // The latest of the newest stage's offline devices.
+  std::uint64_t survivors = 0;  // See RolloutProgress.
 };
 
 class RolloutSteps {

@@ -134,11 +134,23 @@ DeviceOutcome judge_command(const DeviceEvidence& device, const HealthRule& rule
       if (has_run(command) || (has_step(command, CommandState::delivered) &&
                                !has_step(command, CommandState::accepted)))
         return {silent, "its command expired without a result", has_run(command)};
-      return {skipped};
+      return {skipped, "its command has expired before it acted"};
     case CommandState::cancelled:
-    case CommandState::superseded: return {skipped, {}, has_run(command)};
+    case CommandState::superseded:
+      // The installation may have broken the device, which must not vanish among the skipped ones.
+      if (command.name == firmware_command && has_run(command))
+        return {unconfirmed, "it was allowed to install, and has sent no result", true};
+      return {skipped, {}, has_run(command)};
   }
   return judge_success(device, rule);
+}
+
+WallMillis time_of_last_reply(const CommandRow& command) {
+  WallMillis at = 0;
+  for (const storage::CommandStep& step : command.steps) {
+    if (!has_ended(step.state)) at = step.at;
+  }
+  return time_of_success(command).value_or(at);
 }
 
 // Returns true if the later command has changed the device, or may have.
@@ -187,7 +199,7 @@ DeviceOutcome judge_device(const DeviceEvidence& device, const HealthRule& rule,
     return {RolloutHealth::skipped, "the command " + later->id + " has replaced it",
             outcome.has_acted};
   if (outcome.health == RolloutHealth::unconfirmed &&
-      now > device.command->steps.back().at + rule.report_within)
+      now > time_of_last_reply(*device.command) + rule.report_within)
     outcome.health = RolloutHealth::silent;
   return outcome;
 }

@@ -44,7 +44,7 @@ struct HealthRule {
 
 struct DeviceOutcome {
   RolloutHealth health = RolloutHealth::pending;
-  Bytes reason{};          // Set if it is unconfirmed, unhealthy, silent, current or replaced.
+  Bytes reason{};          // Empty if the health and the command's state say all.
   bool has_acted = false;  // False again once a later command is to replace the effect.
 };
 

@@ -156,7 +156,12 @@ void Rollout::decide(WallMillis now, const RolloutProgress& progress) {
   if (stage.counts[healthy] == 0 && !stage.is_accepted) soaks_since = 0;
   if ((stage.counts[pending] != 0 && progress.can_send) || !find_lack(plan, stage).empty()) return;
   if (soaks_since == 0) soaks_since = now;
-  if (now < soaks_since + plan.soak_s * 1000 || is_in_doubt(plan, stage)) return;
+  if (now < soak_end() || is_in_doubt(plan, stage)) return;
+  if (needs_survivors() && 2 * progress.survivors < stage.counts[healthy]) {
+    if (now < soak_end() + progress.lifetime) return;
+    stages[open].is_accepted = true;  // Once the operator resumes it.
+    return halt("most devices that " + title_of(open) + " has updated have been offline since");
+  }
   soaks_since = 0;
   if (is_in_last_stage()) {
     phase = Phase::passed;
@@ -165,6 +170,10 @@ void Rollout::decide(WallMillis now, const RolloutProgress& progress) {
   move_end(open, std::clamp(progress.sent, stage.first + 1, stage.end));
   stages[++open].opened_at = now;
   NARU_INVARIANT(is_valid());
+}
+
+bool Rollout::needs_survivors() const {
+  return plan.soak_s != 0 && !is_in_last_stage() && !stages[open].is_accepted;
 }
 
 void Rollout::halt(Bytes reason) {
@@ -215,7 +224,7 @@ bool Rollout::resume() {
   return true;
 }
 
-Bytes Rollout::explain(bool picks_devices) const {
+Bytes Rollout::explain(bool picks_devices, WallMillis now) const {
   switch (phase) {
     case Phase::passed: return {};
     case Phase::paused: return "an operator has paused it";
@@ -228,6 +237,8 @@ Bytes Rollout::explain(bool picks_devices) const {
     lack = "has " + std::to_string(stage.counts[pending]) + " commands to send";
   if (lack.empty() && is_in_doubt(plan, stage))
     lack = "waits for the reports of " + std::to_string(stage.counts[unconfirmed]) + " devices";
+  if (lack.empty() && soaks_since != 0 && now > soak_end() && needs_survivors())
+    lack = "waits until half of its healthy devices have been online after its soak";
   return title_of(open) + " " + (lack.empty() ? "is soaking" : lack);
 }
 

@@ -4,7 +4,8 @@
 // the next stage opens and when it pauses. Only the devices before open_end() may get the command.
 //
 // A stage passes once it has had enough results for the time of the soak. Its unconfirmed devices
-// must then be too few to pause the rollout, even if all of them turn out bad.
+// must then be too few to pause the rollout, even if all of them turn out bad. Half
+// of its healthy devices must have been awake since: a device that has died looks like one asleep.
 //
 // A skipped device is no evidence, so the open stage takes another one in its place. A stage that
 // passes before it is full leaves its free places to the next one.
@@ -80,6 +81,7 @@ struct RolloutProgress {
   std::uint64_t sent = 0;   // The devices before this place have the command.
   bool can_send = true;     // Cleared while no device is awake for the open stage's free places.
   WallMillis lifetime = 0;  // Of a command.
+  std::uint64_t survivors = 0;  // The open stage's healthy devices, awake since soak_end().
 };
 
 struct Rollout {
@@ -102,6 +104,7 @@ struct Rollout {
   bool is_paused() const { return phase == Phase::paused || phase == Phase::halted; }
   std::uint64_t open_end() const { return stages[open].end; }
   bool is_in_last_stage() const { return open + 1 == stages.size(); }
+  WallMillis soak_end() const { return soaks_since + plan.soak_s * 1000; }
   std::uint64_t count(RolloutHealth health) const;  // In the open stages.
   // Returns true if a device has the command, and has not begun to act.
   bool has_waiting_devices() const;
@@ -118,7 +121,7 @@ struct Rollout {
   bool resume();
   // Returns why the next stage does not open, or an empty string once the last has passed.
   // `picks_devices` is set if the free places of a stage wait for devices that are online.
-  Bytes explain(bool picks_devices) const;
+  Bytes explain(bool picks_devices, WallMillis now) const;
 
   template <class Archive>
   void fields(Archive& a) {
@@ -126,6 +129,7 @@ struct Rollout {
   }
 
  private:
+  bool needs_survivors() const;
   void halt(Bytes reason);
   void replace_skipped_devices();
   void move_end(std::size_t index, std::uint64_t end);

@@ -187,6 +187,21 @@ def test_a_car_must_report_the_new_version_and_keep_it(garage, clock):
     assert garage.results()[0]["health_reason"] == 'it reports firmware "1.0", not 2.0'
 
 
+def test_a_car_that_is_gone_after_its_first_report_opens_no_stage(garage):
+    node, cars = garage.node, garage.cars(2)
+    garage.start(cars, stages=STAGES, soak_s=10 * MINUTE)
+    cars[0].update()
+    await_reason(node, "stage 1 is soaking")
+    garage.sleep(cars[0])
+    garage.clock.skip(DAY)
+    await_reason(
+        node, "stage 1 waits until half of its healthy devices have been online after its soak"
+    )
+    garage.clock.skip(7 * DAY)
+    assert await_state(node, "paused")["rollout"]["stage"] == 1
+    assert not has_command(node, cars[1])
+
+
 def test_a_healthy_car_stays_so_after_a_restart(garage):
     car = garage.wake("car0", firmware="1.0")
     garage.start([car], soak_s=DAY)
@@ -240,11 +255,13 @@ def test_a_cancellation_stops_a_running_update_and_records_its_result(garage):
     cars[1].reply("failed")
     garage.clock.skip(1)
     results, campaign = garage.results(), node.get("/v1/campaigns/r")
-    assert [each["health"] for each in results] == ["skipped", "failed", "skipped"]
+    assert [each["health"] for each in results] == ["unconfirmed", "failed", "skipped"]
     assert [each["state"] for each in results] == ["cancelled"] * 3
     assert results[1]["result"]["state"] == "failed"
-    assert [counted(campaign, each) for each in ("skipped", "failed", "pending")] == [2, 1, 0]
+    assert [counted(campaign, each) for each in ("skipped", "failed", "pending")] == [1, 1, 0]
     assert (campaign["totals"]["cancelled"], campaign["totals"]["pending"]) == (3, 0)
+    garage.clock.skip(DAY)
+    garage.await_health("silent", "failed", "skipped")
 
 
 # ------------------------------------------------------------------- endings

@@ -27,7 +27,7 @@ constexpr WallMillis command_lifetime = 1'000'000;
 
 void decide(Rollout& rollout, WallMillis now, bool can_send = true) {
   const std::uint64_t sent = rollout.open_end() - rollout.stages[rollout.open].counts[pending];
-  rollout.decide(now, {sent, can_send, command_lifetime});
+  rollout.decide(now, {sent, can_send, command_lifetime, rollout.count(healthy)});
 }
 
 std::vector<std::uint64_t> ends_of(const Rollout& rollout) {
@@ -49,21 +49,21 @@ void observe_stage(Rollout& rollout, std::size_t index, HealthCounts wanted, Wal
 TEST_CASE("rollout: a stage needs enough results, then its soak, and then few open doubts") {
   Rollout rollout = three_stages();
   observe_stage(rollout, 0, {{offline, 20}}, 1'000);
-  CHECK(rollout.explain(false) == "stage 1 has no result, and its devices are offline");
+  CHECK(rollout.explain(false, 0) == "stage 1 has no result, and its devices are offline");
   observe_stage(rollout, 0, {{offline, 10}, {healthy, 7}, {in_progress, 3}}, 100'000);
-  CHECK(rollout.explain(false) == "stage 1 has 7 of the 8 results that it needs");
+  CHECK(rollout.explain(false, 0) == "stage 1 has 7 of the 8 results that it needs");
   observe_stage(rollout, 0, {{offline, 10}, {healthy, 8}, {in_progress, 2}}, 200'000);
   decide(rollout, 259'999);
-  CHECK(rollout.explain(false) == "stage 1 is soaking");
+  CHECK(rollout.explain(false, 0) == "stage 1 is soaking");
   observe_stage(rollout, 0, {{offline, 10}, {healthy, 8}, {unconfirmed, 2}}, 260'000);
-  CHECK(rollout.explain(false) == "stage 1 waits for the reports of 2 devices");
+  CHECK(rollout.explain(false, 0) == "stage 1 waits for the reports of 2 devices");
   CHECK(rollout.open_end() == 20);
   observe_stage(rollout, 0, {{offline, 10}, {healthy, 10}}, 261'000);
   CHECK(rollout.open_end() == 200);
 
   SECTION("an earlier stage that turns bad halts it") {
     observe_stage(rollout, 0, {{offline, 10}, {healthy, 9}, {unhealthy, 1}}, 262'000);
-    CHECK(rollout.explain(false) == "of the 10 devices that stage 1 has reached: 1 unhealthy");
+    CHECK(rollout.explain(false, 0) == "of the 10 devices that stage 1 has reached: 1 unhealthy");
   }
   SECTION("one early failure does not halt a large stage") {
     observe_stage(rollout, 1, {{pending, 179}, {failed, 1}}, 262'000);
@@ -84,14 +84,15 @@ TEST_CASE("rollout: only resuming a halt accepts bad devices, and only those so 
   observe_stage(rollout, 0, {{healthy, 17}, {failed, 2}, {silent, 1}}, 3'000);
   CHECK_FALSE(rollout.is_paused());
   observe_stage(rollout, 0, {{healthy, 16}, {failed, 2}, {silent, 2}}, 4'000);
-  CHECK(rollout.explain(false) == "of the 20 devices that stage 1 has reached: 2 failed, 2 silent");
+  CHECK(rollout.explain(false, 0) ==
+        "of the 20 devices that stage 1 has reached: 2 failed, 2 silent");
 }
 
 TEST_CASE("rollout: a stage takes another device for each that is skipped") {
   Rollout rollout = three_stages();
   observe_stage(rollout, 0, {{skipped, 20}}, 1'000);
   CHECK(ends_of(rollout) == std::vector<std::uint64_t>{40, 220, 2000});
-  CHECK(rollout.explain(false) == "stage 1 has 20 commands to send");
+  CHECK(rollout.explain(false, 0) == "stage 1 has 20 commands to send");
   observe_stage(rollout, 0, {{skipped, 20}, {in_progress, 20}}, 2'000);
   CHECK(rollout.open_end() == 40);
 
@@ -103,7 +104,8 @@ TEST_CASE("rollout: a stage takes another device for each that is skipped") {
   }
   SECTION("but halts once its commands could have expired, and resuming opens no stage") {
     observe_stage(rollout, 0, {{skipped, 40}}, 1'000 + command_lifetime);
-    CHECK(rollout.explain(false) == "stage 1 has had no result within the expiry of its commands");
+    CHECK(rollout.explain(false, 0) ==
+          "stage 1 has had no result within the expiry of its commands");
     CHECK(rollout.resume());
     decide(rollout, 2 * command_lifetime);
     decide(rollout, 2 * command_lifetime + 100'000);
@@ -116,15 +118,31 @@ TEST_CASE("rollout: a stage takes another device for each that is skipped") {
 TEST_CASE("rollout: a stage that finds too few devices leaves its free places to the next") {
   Rollout rollout = three_stages();
   observe_stage(rollout, 0, {{pending, 20}}, 1'000);
-  CHECK(rollout.explain(true) == "stage 1 waits for a device that is online");
+  CHECK(rollout.explain(true, 0) == "stage 1 waits for a device that is online");
   observe_stage(rollout, 0, {{pending, 15}, {healthy, 5}}, 2'000);
   CHECK(rollout.soaks_since == 0);
   decide(rollout, 3'000, false);
-  CHECK(rollout.explain(true) == "stage 1 is soaking");
+  CHECK(rollout.explain(true, 0) == "stage 1 is soaking");
   decide(rollout, 63'000, false);
   CHECK(ends_of(rollout) == std::vector<std::uint64_t>{5, 200, 2000});
   CHECK(rollout.stages[0].counts[pending] == 0);
   CHECK(rollout.stages[1].counts[pending] == 195);
+}
+
+TEST_CASE("rollout: half of a stage's healthy devices must outlive its soak") {
+  Rollout rollout = three_stages();
+  observe_stage(rollout, 0, {{healthy, 20}}, 1'000);
+  rollout.decide(70'000, {20, true, command_lifetime, 9});
+  CHECK(rollout.explain(false, 70'000).starts_with("stage 1 waits until half of its healthy"));
+  SECTION("they do") { rollout.decide(71'000, {20, true, command_lifetime, 10}); }
+  SECTION("the operator does without them") {
+    rollout.decide(2 * command_lifetime, {20, true, command_lifetime, 9});
+    CHECK(rollout.phase == Rollout::Phase::halted);
+    CHECK(rollout.resume());
+    for (const WallMillis now : {3 * command_lifetime, 4 * command_lifetime})
+      rollout.decide(now, {20, true, command_lifetime, 9});
+  }
+  CHECK(rollout.open == 1);
 }
 
 TEST_CASE("rollout: a soak ends with the devices that it was for") {
@@ -132,7 +150,7 @@ TEST_CASE("rollout: a soak ends with the devices that it was for") {
   observe_stage(rollout, 0, {{healthy, 20}}, 1'000);
   observe_stage(rollout, 0, {{skipped, 20}}, 2'000);
   observe_stage(rollout, 0, {{skipped, 20}, {healthy, 20}}, 100'000);
-  CHECK(rollout.explain(false) == "stage 1 is soaking");
+  CHECK(rollout.explain(false, 0) == "stage 1 is soaking");
 }
 
 TEST_CASE("rollout: a halted one passes once its bad devices are replaced and none is left") {
