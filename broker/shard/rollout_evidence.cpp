@@ -45,8 +45,8 @@ BytesView find_arrived_version(ShardCore& core, const CommandRow& command, WallM
   const std::optional<FirmwareImage> image = image_of(command);
   if (!image) return {};
   return core.firmware().versions().follow(
-      command, state.last_report_at() >= succeeded_at ? find_version(state.reported, image->version)
-                                                      : BytesView{});
+      command, state.last_report_at() > succeeded_at ? find_version(state.reported, image->version)
+                                                     : BytesView{});
 }
 
 }  // namespace

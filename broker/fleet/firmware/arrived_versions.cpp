@@ -7,7 +7,7 @@
 namespace naru::broker {
 
 void ArrivedVersions::on_success(const CommandRow& command) {
-  arrivals_.of(command.device).erase(command.device);
+  arrivals_.of(command.device)[command.device] = {.version = {}, .has_seen_success = true};
   follow(command, {});
 }
 
@@ -28,12 +28,11 @@ void ArrivedVersions::on_report(BytesView device, BytesView payload, const Repor
 }
 
 BytesView ArrivedVersions::follow(const CommandRow& command, BytesView assumed) {
-  const auto [entry, is_new] = arrivals_.of(command.device).try_emplace(command.device);
-  Arrival& arrival = entry->second;
-  if (is_new) arrival.version = assumed;
+  Arrival& arrival = arrivals_.of(command.device)[command.device];
   arrival.kept_until =
       std::max(arrival.kept_until, erase_at(command, context_.settings.limits.command_retention));
-  return arrival.version;
+  return arrival.version.empty() && !arrival.has_seen_success ? assumed
+                                                              : BytesView{arrival.version};
 }
 
 void ArrivedVersions::sweep(LaneId lane) {

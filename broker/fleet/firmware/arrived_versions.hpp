@@ -23,7 +23,7 @@ class ArrivedVersions {
   void on_success(const CommandRow& command);
   void on_report(BytesView device, BytesView payload, const ReportHead& head);
   // Returns the value as JSON, or an empty string if none has arrived. If the success was before
-  // this leader's time, it follows the device from now on, and begins with `assumed`.
+  // this leader's time, it follows the device from now on, and returns `assumed` until then.
   BytesView follow(const CommandRow& command, BytesView assumed);
   void sweep(LaneId lane);
 
@@ -31,6 +31,7 @@ class ArrivedVersions {
   struct Arrival {
     Bytes version;
     StoreMillis kept_until = 0;
+    bool has_seen_success = false;
   };
 
   LaneContext& context_;

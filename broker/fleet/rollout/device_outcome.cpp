@@ -87,18 +87,23 @@ DeviceOutcome judge_update(const DeviceEvidence& device, const HealthRule& rule,
   const bool reads_version =
       !rule.condition ||
       std::ranges::contains(rule.condition->fields().paths(), JsonPath{Bytes{firmware_field}});
-  if (version.empty() && reads_version && device.reported.has(version_path()))
-    return {unconfirmed, "it has not reported firmware since its command succeeded"};
-  if (!rule.condition) {
-    if (version.empty() || is_version(version, wanted)) return {healthy};
-    return {unhealthy, "it reports firmware " + Bytes{version.substr(0, 80)} + ", not " + wanted};
+  DeviceOutcome outcome{healthy};
+  if (rule.condition) {
+    const WallMillis ended_at = in_device_time(device, succeeded_at);
+    StateSection reported = device.reported;
+    if (!version.empty())
+      reported.merge({{version_path(), Bytes{version}}}, ended_at,
+                     StateSection::Order::always_wins);
+    outcome =
+        judge_reports({device.command, device.is_online, reported, device.context}, rule, ended_at);
+  } else if (!version.empty() && !is_version(version, wanted)) {
+    outcome = {unhealthy,
+               "it reports firmware " + Bytes{version.substr(0, 80)} + ", not " + wanted};
   }
-  const WallMillis ended_at = in_device_time(device, succeeded_at);
-  StateSection reported = device.reported;
-  if (!version.empty())
-    reported.merge({{version_path(), Bytes{version}}}, ended_at, StateSection::Order::always_wins);
-  return judge_reports({device.command, device.is_online, reported, device.context}, rule,
-                       ended_at);
+  if (!version.empty() || !reads_version || !device.reported.has(version_path())) return outcome;
+  // A version that may be from before the success proves no health, and if it is old no harm.
+  if (outcome.health == unhealthy && !find_version(device.reported, wanted).empty()) return outcome;
+  return {unconfirmed, "it has not reported firmware since its command succeeded"};
 }
 
 // Only values that were reported after the success count, since the old version goes on reporting

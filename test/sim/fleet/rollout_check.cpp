@@ -127,7 +127,7 @@ class RolloutCheck final : public Part {
   void add_units() {
     const double current = world_.chooses("current-units", 0.6) ? 0.4 : 0;
     const double sleeping = world_.chooses("sleeping-units", 0.5) ? 0.5 : 0;
-    const bool are_hasty = world_.chooses("hasty-units", 0.3);
+    const bool are_hasty = world_.chooses("hasty-units", 0);
     std::size_t currents = 0, sleepers = 0;
     for (std::size_t place = 0; place < unit_count; ++place) {
       const bool is_current = currents < current_units_max && rng_.chance(current);

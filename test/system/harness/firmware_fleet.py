@@ -6,7 +6,7 @@ import urllib.error
 import urllib.request
 
 from command_devices import reply, take_commands
-from narud_server import DEFAULT_SECTIONS, STATE_RULE, wait_until
+from narud_server import DEFAULT_SECTIONS, STATE_RULE, let_pass, wait_until
 from ports import free_port
 
 STATE_SECTIONS = DEFAULT_SECTIONS + STATE_RULE
@@ -110,6 +110,7 @@ class UpdatingCar:
         assert hashlib.sha256(content).hexdigest() == file["sha256"]
         assert self.ask("install")["answer"] == "go"
         self.reply("succeeded")
+        let_pass(0.005)  # After a restart, only a report of a later millisecond follows the reply.
         return file["version"]
 
     def update(self, crashed=False):
