@@ -33,7 +33,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   Rollout stored;
   if (naru::storage::decode_row(text, stored) && stored.is_valid())
-    NARU_CHECK(stored.explain().size() <= size + 200);
+    NARU_CHECK(stored.explain(size % 2 == 0, size).size() <= size + 200);
   NARU_CHECK(parse_upload_id(text).size() <= 4 * size);
   return 0;
 }

@@ -6,6 +6,7 @@
 
 #include "broker/api/call/command_request.hpp"
 #include "broker/api/commands/campaign_progress.hpp"
+#include "broker/text/json/exact_json.hpp"
 
 namespace naru::broker {
 namespace {

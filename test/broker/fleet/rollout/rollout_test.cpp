@@ -32,6 +32,7 @@ void decide(Rollout& rollout, WallMillis now, bool can_send = true) {
 
 std::vector<std::uint64_t> ends_of(const Rollout& rollout) {
   std::vector<std::uint64_t> ends;
+  ends.reserve(rollout.stages.size());
   for (const RolloutStage& stage : rollout.stages) ends.push_back(stage.end);
   return ends;
 }
