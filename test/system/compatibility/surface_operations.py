@@ -2,6 +2,7 @@
 
 import contextlib
 
+from command_devices import report
 from feature_fixture import stopped_nodes
 from operation_items import MAPPING, UNITS, Services, write_operations
 from surface_features import observe_all
@@ -32,7 +33,11 @@ def observe_firmware(observer, node):
         "GET /v1/campaigns", "GET /v1/campaigns/{update}", "GET /v1/campaigns/{update}/results",
         ("campaign show", "update"), ("campaign results", "update"),
         "POST /v1/campaigns/{update}/resume", "POST /v1/campaigns/{update}/pause",
-        ("campaign resume", "update"), ("campaign pause", "update"),
+        ("campaign resume", "update"), ("campaign pause", "update"))
+    # A rollout gets a warning if no device reports its version.
+    report(node, UNITS[0], firmware=None)
+    observe_all(
+        observer, node,
         ("firmware rollback", "update", "3.0", "--id", "back"), ("campaign cancel", "back"),
         ("POST /v1/campaigns", {**body, "dry_run": True}), ("POST /v1/campaigns", body),
         "DELETE /v1/campaigns/{next}",
