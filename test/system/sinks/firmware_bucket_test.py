@@ -175,7 +175,7 @@ def test_a_good_version_reaches_all_cars_and_a_bad_one_only_the_first_stage(buck
         for node, version in zip(nodes[1:], ("2.0", BAD), strict=True):
             add_file(node, version, image_of(version)[:2000])
         plan = {"match": "car*", "stages": ["1%", "10%", "100%"], "soak_s": 1}
-        plan["command"] = {"guard": {"condition": "speed = 0"}}
+        plan["command"] = {"guard": {"condition": "speed = 0", "for_s": 0}}
         cars, first = [Car(f"car{number}", nodes) for number in range(CARS)], nodes[0]
 
         def runs(version):
