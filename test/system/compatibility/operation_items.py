@@ -142,10 +142,11 @@ def check_operations(node, ca):
     await_record_set(node)
     await_offline_unit(node)
     answers = read_answers(node)
+    # A leader of release 0.5.0 gives an offline device no reason.
+    offline = answers["campaigns/update/results"]["results"][1]
+    assert offline["health_reason"] in (None, "The device is offline. Its rollout is paused.")
     recorded = json.loads((ca.home / "operations.json").read_text())
-    # Release 0.5.0 gave an offline device no reason.
-    recorded["campaigns/update/results"]["results"][1]["health_reason"] = (
-        "The device is offline. Its rollout is paused.")
+    recorded["campaigns/update/results"]["results"][1]["health_reason"] = offline["health_reason"]
     for path, then in recorded.items():
         assert without_new_fields(answers[path], then) == then, f"{answers[path]} was {then}"
 
