@@ -73,6 +73,7 @@ struct StreamConfig {
   Millis retention{0};
   std::uint64_t retention_bytes = 0;  // 0: only time ends it.
   std::uint64_t keys_max = 0;
+  bool wait_for_sinks = true, follow_disk = false;
   KeyPlaces places;
 
   bool operator==(const StreamConfig&) const = default;

@@ -65,6 +65,8 @@ const std::vector<OptionRow<StreamConfig>>& stream_options() {
   static const std::vector<OptionRow<StreamConfig>> rows = {
     option<&StreamConfig::retention>({.key = "retention", .type = duration, .default_text = "48h", .min = 1000, .max = 100 * year_millis, .help = "How long a record is kept. Setting the system clock does not expire records."}),
     option<&StreamConfig::retention_bytes>({.key = "retention_bytes", .type = bytes, .default_text = "0", .max = 1LL << 50, .help = "Maximum size of the stream; the oldest records are removed first. Counts keys and messages before compression. 0 for no limit."}),
+    option<&StreamConfig::wait_for_sinks>({.key = "wait_for_sinks", .type = boolean, .default_text = "true", .help = "Keep a record beyond its retention until every sink has sent it, while the disk has room. Set it to false if the retention is a legal limit."}),
+    option<&StreamConfig::follow_disk>({.key = "follow_disk", .type = boolean, .default_text = "false", .help = "When the disk is short of space, delete the oldest records that every sink has sent, instead of rejecting new ones."}),
     option<&StreamConfig::keys_max>({.key = "keys_max", .type = integer, .default_text = "1000000", .min = 1, .max = 1'000'000'000, .unit = "keys", .help = "Approximate maximum of distinct keys: each of the 256 lanes gets an equal share, at least two. A key with no records left can be forgotten. Records with further keys become dead letters."}),
   };
   return rows;

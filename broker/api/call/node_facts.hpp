@@ -32,6 +32,7 @@ struct NodeFacts {
     Bytes name;
     std::uint64_t retention_s = 0;      // 0: records are kept for ever.
     std::uint64_t retention_bytes = 0;  // 0: however many they are.
+    bool wait_for_sinks = true, follow_disk = false;
   };
   struct Commits {
     std::uint64_t commits = 0;
@@ -76,6 +77,7 @@ struct NodeFacts {
   std::uint64_t subscriptions = 0;  // Of sessions and connections, not of rules.
   unsigned disk_percent = 0;        // How full the disk of the data directory is.
   DiskRoom room;
+  std::uint64_t sessions_ended_for_space = 0;
   std::uint64_t memory_used = 0, memory_limit = 0;  // In bytes.
   bool memory_is_high = false;                      // New work is refused for it.
   std::optional<NodeUsage> usage;
