@@ -47,6 +47,8 @@ install(PROGRAMS systemd/explain_start.sh DESTINATION lib/naru RENAME explain-st
 # Outside of the prefix, as Debian has it.
 install(FILES deb/naru.conf DESTINATION /etc/naru COMPONENT system)
 install(DIRECTORY DESTINATION /etc/naru/conf.d COMPONENT system)
+# Not a conffile, because many machines have an /etc/naru/acl of their own. postinst copies it.
+install(FILES container/acl DESTINATION share/naru COMPONENT system)
 
 install(FILES ${PACKED}/naru.1.gz DESTINATION share/man/man1 COMPONENT docs)
 install(FILES ${PACKED}/narud.8.gz DESTINATION share/man/man8 COMPONENT docs)

@@ -77,6 +77,7 @@ make_directory() { [ -d "$1" ] || { mkdir -p "$1" && chown "$2" "$1" && chmod 75
 install_configuration() {
   make_directory /etc/naru root:naru  # Passwords and keys are stored here.
   mkdir -p /etc/naru/conf.d
+  [ -e /etc/naru/acl ] || cp $home.new/share/naru/acl /etc/naru/acl
   default=$(relocate "$archive$config")
   if [ ! -e $config ] || { [ -e $home ] && [ "$(relocate $home$config)" = "$(cat $config)" ]; }; then
     printf '%s\n' "$default" > $config

@@ -94,7 +94,7 @@ assemble() {
   echo "hosts: files dns" > "$root/etc/nsswitch.conf"
   install -d -m 1777 "$root/tmp"
   install -d -o $user_id -g $user_id -m 750 "$root/var/lib/naru" "$root/run/naru"
-  install -m 644 deploy/container/naru.conf "$root/etc/naru/"
+  install -m 644 deploy/container/{naru.conf,acl} "$root/etc/naru/"
   install -g $user_id -m 640 /dev/null "$root/etc/naru/passwords"
   install -D -m 644 LICENSE "$root/usr/share/doc/naru/copyright"
 }

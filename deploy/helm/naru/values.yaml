@@ -29,6 +29,10 @@ serviceAccount:
 env: []
 envFrom: []
 
+# Keeps each user to its own client id, and to its own topics by the image's ACL.
+# With false, every user can act as every device.
+isolateDevices: true
+
 # Global options of naru.conf.
 options: |
   log_type information
@@ -68,7 +72,8 @@ spread:
   zones: ScheduleAnyway
   hosts: DoNotSchedule
   # With DoNotSchedule and fewer hosts than this, each host takes one pod and the others stay pending.
-  # Set it to 3 in production, so that no host has a majority of the pods.
+  # Set it to 3 in production. Below 3, one host can hold a majority of the pods: the cluster stops
+  # while that host is down, and loses acknowledged messages with its disks.
   minHosts: 1
 
 drainSeconds: 90  # How long a stopping pod may hand over its lanes and clients.

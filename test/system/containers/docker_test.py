@@ -30,6 +30,8 @@ def test_the_image_serves_its_users_without_root(image, network, started, tmp_pa
     assert not node.succeeds(*publish), "nobody can connect without a password"
     node.run("naru", "user", "set", "car1", given="secret\n")
     node.run(*publish, "-u", "car1", "-P", "secret")
+    node.run("naru", "user", "set", "car2", given="secret\n")
+    node.run(*publish[:-1], '{"speed": 0}', "-u", "car2", "-P", "secret", check=False)  # Denied.
     page = tool("ip", "netns", "exec", network.machines[1], "curl", "--noproxy", "*", "-sS",
                 f"http://{network.address(1)}:8080/").stdout
     assert "<title>Naru</title>" in page

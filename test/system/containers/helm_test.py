@@ -75,6 +75,13 @@ def test_the_pods_need_several_hosts_only_on_request(values, minimum):
     assert [each.get("minDomains") for each in pod["topologySpreadConstraints"]] == [None, minimum]
 
 
+@pytest.mark.parametrize("value, is_isolated", [
+    ("true", True), ("false", False), ("null", True)])  # null: as with --reuse-values.
+def test_devices_are_isolated_unless_that_is_turned_off(value, is_isolated):
+    text = render(f"isolateDevices={value}").stdout
+    assert ("acl_file /etc/naru/acl" in text) == ("clientid_from username" in text) == is_isolated
+
+
 def test_the_guides_first_command_renders():
     command = guide_blocks("kubernetes.md", "sh")[0].splitlines()[0]
     done = tool("sh", "-c", command.replace("helm install", "helm template"), cwd=ROOT)

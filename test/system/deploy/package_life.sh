@@ -138,6 +138,7 @@ check "installs" dpkg --no-triggers --force-unsafe-io -i /first.deb
 check "has a system user" same "$(getent passwd naru | cut -d: -f6,7)" /var/lib/naru:/usr/sbin/nologin
 check "the data directory is the user's" owner /var/lib/naru 'naru:naru 750'
 check "secrets may lie beside the configuration" owner /etc/naru 'root:naru 750'
+check "the ACL is there for a listener" cmp /usr/share/naru/acl /etc/naru/acl
 check "the default configuration is good" narud --check -c /etc/naru/naru.conf
 check "only this machine can connect" not grep -qE '^(listener|port|bind_address)' /etc/naru/naru.conf
 check "the service is enabled" test -L /etc/systemd/system/multi-user.target.wants/naru.service

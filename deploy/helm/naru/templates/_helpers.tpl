@@ -29,6 +29,9 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- define "naru.mqttPort" }}{{ ternary 1883 8883 (empty .Values.tlsSecret) }}{{ end }}
 {{- define "naru.apiPort" }}{{ ternary 8080 8443 (empty .Values.tlsSecret) }}{{ end }}
 
+{{/* Empty only for false. After --reuse-values, isolateDevices can be missing. */}}
+{{- define "naru.isolatesDevices" }}{{ if ne (toString .Values.isolateDevices) "false" }}true{{ end }}{{ end }}
+
 {{- define "naru.tlsLines" -}}
 {{- if .Values.tlsSecret -}}
 certfile /etc/naru/tls/tls.crt

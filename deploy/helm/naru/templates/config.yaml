@@ -10,10 +10,16 @@ data:
     persistence_location /var/lib/naru
     api_socket /run/naru/naru.sock
     password_file {{ ternary "/etc/naru/passwords" "/etc/naru/users/passwords" (empty .Values.passwordsSecret) }}
+    {{- if include "naru.isolatesDevices" . }}
+    acl_file /etc/naru/acl
+    {{- end }}
     shards {{ .Values.shards }}
     {{- .Values.options | nindent 4 }}
 
     listener {{ include "naru.mqttPort" . }}
+    {{- if include "naru.isolatesDevices" . }}
+    clientid_from username
+    {{- end }}
     {{- include "naru.tlsLines" . | nindent 4 }}
 
     listener {{ include "naru.apiPort" . }}
