@@ -9,6 +9,7 @@ example=$(dirname "${BASH_SOURCE[0]}")
 
 umask 077
 mkdir -p var/{1,2,3}
+touch var/acl  # It grants nothing, so a car needs a template.
 [ -d var/device-ca ] || naru ca init var/device-ca > /dev/null
 [ -s var/cluster.key ] || openssl rand -hex 32 > var/cluster.key
 [ -s var/server.crt ] ||

@@ -378,7 +378,7 @@ def test_the_example_of_a_fleet_works_as_it_is(kafka, start_broker):
     for topic in *(f"message-{kind}" for kind in kinds), "kinematic":
         kafka.create_topic(topic)
     text = (ROOT / "deploy" / "examples" / "socar" / "narud.conf").read_text()
-    for ours, theirs in (("listener 1883", ""), ("allow_anonymous true", ""),
+    for ours, theirs in (("listener 1883 127.0.0.1", ""), ("allow_anonymous true", ""),
                          ("127.0.0.1:9092", kafka.address)):
         assert ours in text
         text = text.replace(ours, theirs)

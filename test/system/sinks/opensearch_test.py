@@ -104,7 +104,7 @@ def test_the_example_fills_kafka_a_lake_and_an_index(
         kafka.create_topic(topic)
     text = (example / "analytics.conf").read_text()
     for ours, theirs in (
-        ("listener 1883", ""),
+        ("listener 1883 127.0.0.1", ""),
         ("allow_anonymous true", ""),
         ("127.0.0.1:9092", kafka.address),
         ("http://127.0.0.1:9200", search.url),

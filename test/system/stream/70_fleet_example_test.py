@@ -13,7 +13,7 @@ EXAMPLE = ROOT / "deploy" / "examples" / "socar"
 @pytest.fixture
 def example(start_broker, tmp_path):
     text = (EXAMPLE / "files.conf").read_text()
-    for ours, theirs in (("listener 1883", ""), ("allow_anonymous true", ""),
+    for ours, theirs in (("listener 1883 127.0.0.1", ""), ("allow_anonymous true", ""),
                          ("/var/lib/naru", str(tmp_path)),
                          ("directory", "rotate_after 1s\ndirectory")):
         assert ours in text
