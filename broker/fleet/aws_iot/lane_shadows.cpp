@@ -77,11 +77,10 @@ std::optional<DeviceReplies::Reply> shadow_delta(const LaneContext& context, Dev
 
 Evidence evidence_of_update(const Evidence& of_request, const StateUpdate& patch,
                             const AwsMessage& message, WallMillis now) {
-  const LocalTime local{nullptr, static_cast<std::int64_t>(now)};
-  WallMillis stated = guess_time(patch.reported, local);
+  WallMillis stated = stated_time(patch.reported, now);
   if (stated == 0)
     stated =
-        guess_time({{Bytes{"timestamp"} + '\0', Bytes{message.member("timestamp").raw}}}, local);
+        stated_time({{Bytes{"timestamp"} + '\0', Bytes{message.member("timestamp").raw}}}, now);
   return evidence_of_stated_update(of_request, stated, now);
 }
 

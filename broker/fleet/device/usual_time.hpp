@@ -6,43 +6,27 @@
 #include <algorithm>
 
 #include "broker/fleet/device/state_section.hpp"
-#include "broker/rules/unix_time.hpp"
 #include "broker/rules/usual_time.hpp"
 
 namespace naru::broker {
 
-// Returns 0 unless the field has a date. A smaller number is a counter or an uptime.
-inline WallMillis time_in_field(const StateLeaves& values, BytesView name, const LocalTime& local) {
-  constexpr double year_2000 = 946'684'800'000;
+// Returns 0 unless the field has a plausible time. A value of a state is judged by its own time,
+// and a value of a report by the report's arrival, `local.near`. The result is after neither.
+inline WallMillis time_in_field(const StateLeaves& values, BytesView name, LocalTime local) {
   const auto leaf = std::ranges::find(values, Bytes{name} + '\0', &StateLeaf::path);
   if (leaf == values.end() || leaf->value.empty()) return 0;
-  Texts texts;
-  const double time =
-      unix_millis_of(value_of({kind_of_json(leaf->value[0]), leaf->value}, texts), local)
-          .value_or(0);
-  return time < year_2000
-             ? 0
-             : Evidence::of_stated_time(time, static_cast<WallMillis>(local.near)).measured_at;
+  if (leaf->at != 0) local.near = static_cast<std::int64_t>(leaf->at);
+  const auto time = plausible_time({kind_of_json(leaf->value[0]), leaf->value}, local);
+  return time ? Evidence::of_stated_time(*time, static_cast<WallMillis>(local.near)).measured_at
+              : 0;
 }
 
-inline WallMillis guess_time(const StateLeaves& values, const LocalTime& local) {
+// Returns the first time that time_in_field() finds among the usual fields, or 0.
+inline WallMillis stated_time(const StateLeaves& values, WallMillis arrival,
+                              const TimeZone* zone = nullptr) {
   for (const BytesView name : usual_time_names) {
-    const WallMillis time = time_in_field(values, name, local);
+    const WallMillis time = time_in_field(values, name, {zone, static_cast<std::int64_t>(arrival)});
     if (time != 0) return time;
-  }
-  return 0;
-}
-
-// Returns the first plausible time among the usual fields, or 0. A value of a state is judged by
-// its own time, and a value of a report by the report's `arrival`. The result is after neither.
-inline WallMillis stated_time(const StateLeaves& values, WallMillis arrival) {
-  for (const BytesView name : usual_time_names) {
-    const auto leaf = std::ranges::find(values, Bytes{name} + '\0', &StateLeaf::path);
-    if (leaf == values.end() || leaf->value.empty()) continue;
-    const WallMillis near = leaf->at != 0 ? leaf->at : arrival;
-    const auto time = plausible_time({kind_of_json(leaf->value[0]), leaf->value},
-                                     {nullptr, static_cast<std::int64_t>(near)});
-    if (time) return Evidence::of_stated_time(*time, near).measured_at;
   }
   return 0;
 }

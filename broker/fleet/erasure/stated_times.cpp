@@ -1,10 +1,11 @@
 // broker/fleet/erasure/stated_times.cpp
 #include "broker/fleet/erasure/stated_times.hpp"
 
+#include <algorithm>
 #include <array>
 
-#include "broker/fleet/device/usual_time.hpp"
 #include "broker/rules/unix_time.hpp"
+#include "broker/rules/usual_time.hpp"
 #include "broker/session/command/command_ending.hpp"
 
 namespace naru::broker {
@@ -20,9 +21,8 @@ WallMillis stated_date(const JsonSpan& value, const LocalTime& local = {}) {
 }
 
 bool is_sample_time_name(BytesView quoted) {
-  constexpr std::array<BytesView, 4> short_names{"at", "t", "time", "tst"};
   const BytesView name = quoted.size() > 2 ? quoted.substr(1, quoted.size() - 2) : BytesView{};
-  return std::ranges::count(usual_time_names, name) + std::ranges::count(short_names, name) != 0;
+  return std::ranges::contains(usual_time_names, name);
 }
 
 // `dates_sample` is set if the value has the name of a sample's time.

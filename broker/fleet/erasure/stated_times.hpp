@@ -9,7 +9,7 @@
 
 namespace naru::broker {
 
-// A time of the range covers a report if it has a name such as `ts` or `at`, at any depth. Any
+// A time of the range covers a report if it has one of the usual_time_names, at any depth. Any
 // other time of the range is doubtful, and so is a payload that is not JSON.
 ErasureMatch match_report_times(const storage::ErasureScope& scope, BytesView payload,
                                 const LocalTime& local = {});

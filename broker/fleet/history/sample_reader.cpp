@@ -198,11 +198,10 @@ std::vector<TimedSample> SampleReader::read(const storage::StreamRow& row) const
   std::erase_if(samples, [](const TimedSample& each) { return each.values.empty(); });
   const WallMillis by_gateway = mqtt::gateway_time(message.properties, message.stamp.received_at);
   const RecordZones::Zone zone = zones_.find(row);
-  const LocalTime local{zone.get(), static_cast<std::int64_t>(message.stamp.received_at)};
   for (TimedSample& each : samples) {
     sort_by_path(each.values);
     if ((each.at == 0 || each.at == by_gateway) && mode_ == Mode::history)
-      each.at = guess_time(each.values, local);
+      each.at = stated_time(each.values, message.stamp.received_at, zone.get());
     each.is_device_time = each.at != 0 && each.at != by_gateway && !message.is_will();
     if (each.at == 0) each.at = by_gateway;
     // A will states the time of its CONNECT.

@@ -248,8 +248,8 @@ def test_each_leader_searches_its_lanes(start_cluster, join):
 def test_late_reports_without_a_state_rule_are_erased_or_named(start_broker, join):
     node = start_broker("", DEFAULT_SECTIONS)
     car, at = join(node), now() - 60_000
-    kept = [{"samples": [{"at": at + 2_000}]}, {"bookings": [{"start": at}], "pos": [at]}]
-    for payload in ({"samples": [{"at": at, "note": MARKER}]}, *kept):
+    kept = [{"samples": [{"ts": at + 2_000}]}, {"bookings": [{"time": at}], "pos": [at]}]
+    for payload in ({"samples": [{"ts": at, "note": MARKER}]}, *kept):
         car.publish("vehicles/car/telemetry", json.dumps(payload), 1)
     answer = erase(node, "car", at - 1_000, at + 1_000)
     assert [json.loads(each["payload"]) for each in node.records("telemetry")] == kept
