@@ -19,6 +19,10 @@ inline constexpr HistoryWarning thinned_warning{
     "the result is thinned; for every point, raise points or choose a shorter range of time"};
 inline constexpr HistoryWarning expired_warning{
     "expired", "retention may have deleted records of this range of time"};
+inline constexpr HistoryWarning no_stream_warning{
+    "no_stream",
+    "no stream has records of this device; check its id, and that a rule writes its reports to a "
+    "stream with that id as the key"};
 inline constexpr HistoryWarning undated_warning{
     "undated",
     "some reports may be older than their times: their gateway had neither NTP nor a "
@@ -32,10 +36,11 @@ inline constexpr HistoryWarning odometer_warning{
     "carried"};
 
 struct HistoryWarnings {
-  bool is_expired = false, is_undated = false, omits_quotes = false;
+  bool is_expired = false, is_undated = false, omits_quotes = false, lacks_stream = false;
 
   std::vector<HistoryWarning> list() const {
     std::vector<HistoryWarning> warnings;
+    if (lacks_stream) warnings.push_back(no_stream_warning);
     if (is_expired) warnings.push_back(expired_warning);
     if (is_undated) warnings.push_back(undated_warning);
     if (omits_quotes) warnings.push_back(quotes_warning);

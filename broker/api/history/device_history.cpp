@@ -190,6 +190,7 @@ Answer get_device_history(Call call) {
       search_samples(call.control, *search, Patience{call.request, device_scan_seconds});
   const Result<bool> is_complete = co_await std::move(searching);
   if (!is_complete) co_return refuse(is_complete.error());
+  search->findings->lacks_stream = !search->findings->has_stream;
   // On the reader thread, because thinning would stall shard 0.
   std::function<Bytes(const storage::KvStore&)> finish = [=](const storage::KvStore&) {
     return history->finish(order == "desc", !*is_complete);
@@ -221,6 +222,7 @@ Answer get_device_track(Call call) {
       search_samples(call.control, *search, Patience{call.request, device_scan_seconds});
   const Result<bool> is_complete = co_await std::move(searching);
   if (!is_complete) co_return refuse(is_complete.error());
+  search->findings->lacks_stream = !search->findings->has_stream;
   // The other formats could not say that a part is missing.
   if (!*is_complete && format->name != "geojson")
     co_return refuse(503, "the track takes too long to read; choose a shorter range of time");

@@ -8,11 +8,12 @@ import pytest
 
 from cluster_actions import lane_of, names_on
 from http_api import client_of, run_naru, with_api
-from narud_server import wait_until
+from narud_server import STATE_RULE, wait_until
 from replicated_cluster import await_leaders
 from stepped_clock import SteppedClockServer
 
-T0 = 1_767_258_000_000  # 2026-01-01T09:00:00Z
+T0 = ((int(time.time()) // 86_400 - 7) * 86_400 + 9 * 3600) * 1000  # 09:00 UTC, a week ago.
+DAY = time.strftime("%Y-%m-%d", time.gmtime(T0 // 1000))
 BROKER_SETTINGS = with_api("shards 2")
 BROKER_SECTIONS = """
 stream telemetry
@@ -79,7 +80,7 @@ def printed(broker, *words):
 
 def test_batches_and_late_uploads_land_at_their_times(broker, join):
     client = join(broker)
-    report(client, "late", speed=3, timestamp="2026-01-01T09:00:03Z")
+    report(client, "late", speed=3, timestamp=f"{DAY}T09:00:03Z")
     for _ in range(2):
         upload(client, "late", [{"t": T0 + n * 1000, "speed": n} for n in (2, 0, 1)])
     client.publish("vehicles/late/telemetry", "not JSON", 1)
@@ -87,15 +88,15 @@ def test_batches_and_late_uploads_land_at_their_times(broker, join):
     expected = [[T0 + n * 1000, n] for n in range(4)]
     assert speeds(broker, "late") == expected
     assert speeds(broker, "late", "order=desc") == expected[::-1]
-    assert speeds(broker, "late", f"from=2026-01-01T18:00:01+09:00&to={T0 + 2000}") == expected[1:3]
+    assert speeds(broker, "late", f"from={DAY}T18:00:01+09:00&to={T0 + 2000}") == expected[1:3]
     assert speeds(broker, "late", "stream=logs") == [[T0, 99]]
     assert speeds(broker, "nobody") == []
     assert printed(broker, "devices", "history", "late", "--signals", "speed", "--to", T0) == (
-        "2026-01-01T09:00:00.000Z\tspeed\t0\n")
+        f"{DAY}T09:00:00.000Z\tspeed\t0\n")
 
 
 def test_a_report_without_a_usable_time_has_that_of_its_receipt(broker, join):
-    for speed, stated in enumerate([None, 1234, "soon", 10 * T0]):
+    for speed, stated in enumerate([None, 1234, "soon", 10 * T0, "2007-01-01T00:00:00Z"]):
         report(join(broker), "untimed", speed=speed, ts=stated)
     records = broker.records("telemetry", "key=untimed")
     assert speeds(broker, "untimed") == [[each["received_at"], n] for n, each in enumerate(records)]
@@ -128,8 +129,8 @@ def test_the_track_in_each_format(broker, join):
     assert [each.attrib for each in gpx.findall(".//{*}trkpt")] == [
         {"lat": "51.5", "lon": "0.001"}, {"lat": "51.5", "lon": "-0.00001"}]
     assert printed(broker, "devices", "track", "a<&b", "--format", "csv").split() == [
-        "time,lat,lon", "2026-01-01T09:00:00.000Z,51.5,0.001",
-        "2026-01-01T09:00:02.000Z,51.5,-0.00001"]
+        "time,lat,lon", f"{DAY}T09:00:00.000Z,51.5,0.001",
+        f"{DAY}T09:00:02.000Z,51.5,-0.00001"]
 
 
 def drive_with_a_pause(client, car, count):
@@ -185,7 +186,7 @@ def test_events_and_trips_by_time_and_in_pages(broker, join):
     [trip] = broker.get(f"/v1/devices/driven/trips?from={T0 + 1500}&to={T0 + 1600}")["trips"]
     assert trip["top_speed"] == 120
     assert printed(broker, "devices", "events", "driven", "--from", T0 + 6000).startswith(
-        "2026-01-01T09:00:06.000Z\tfast\tcleared")
+        f"{DAY}T09:00:06.000Z\tfast\tcleared")
     assert len(printed(broker, "devices", "trips", "driven").splitlines()) == 2
 
 
@@ -309,3 +310,13 @@ def test_an_export_says_that_it_has_undated_reports(broker, join):
                          properties=[("user_property", ("naru-undated", "1"))])
     for name, mark in ("csv", "lon,undated\n"), ("gpx", "<desc>some reports may be older"):
         assert mark in printed(broker, "devices", "track", "boot", "--format", name, "--flags")
+
+
+def test_a_history_says_that_no_stream_has_the_device(start_broker, join):
+    broker = start_broker(with_api(""), STATE_RULE)
+    report(join(broker), "car", speed=1, lat=48, lon=11)
+    for route in "history", "track":
+        [warning] = broker.get(f"/v1/devices/car/{route}")["warnings"]
+        assert warning.startswith("no stream has records of this device")
+        assert warning in run_naru(broker, "devices", route, "car").stderr
+    assert warning in run_naru(broker, "devices", "track", "car", "--format", "csv").stderr
