@@ -94,6 +94,8 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::alert_schema
     device!str The device
     started_at!int When `begin` became true
     ended_at!int When `end` became true, or else its last sample
+    counted_from:int The start of the range of time that has its distance: a report from where the device stood
+    counted_to:int The end of that range
     start!Coordinates? Where the device stood, or its first fix
     end!Coordinates? Its last fix
     distance_m!num Its length in metres; 0 if `distance_source` is null

@@ -69,6 +69,14 @@ void write_trip_measures(const OpenTrip& trip, JsonObjectWriter& json) {
   if (trip.is_undated) json.raw("undated", "true");
 }
 
+// The distance begins at the parking place, and has a fix or a reading that follows the stop.
+void write_counted_times(const OpenTrip& trip, WallMillis ended_at, JsonObjectWriter& json) {
+  json.number("counted_from", trip.counted_from != 0 ? std::min(trip.counted_from, trip.started_at)
+                                                     : trip.started_at);
+  json.number("counted_to", std::max({ended_at, trip.last ? trip.last->at : 0,
+                                      trip.odometer ? trip.odometer->at : 0}));
+}
+
 AlertEvent trip_event(const OpenTrip& trip, BytesView device, WallMillis ended_at, TripEnd reason,
                       bool is_late) {
   ended_at = std::max(ended_at, trip.started_at);
@@ -77,6 +85,7 @@ AlertEvent trip_event(const OpenTrip& trip, BytesView device, WallMillis ended_a
   json.text("device", device);
   json.number("started_at", trip.started_at);
   json.number("ended_at", ended_at);
+  write_counted_times(trip, ended_at, json);
   json.raw("start", trip_place_json(trip.start));
   json.raw("end", trip_place_json(trip.last));
   write_trip_measures(trip, json);

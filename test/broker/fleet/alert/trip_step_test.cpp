@@ -24,7 +24,8 @@ TEST_CASE("a trip spans short stops and leaves out drift", "[alert]") {
                {50, R"({"speed":0,"lat":50.0202,"lon":8})"}});
   REQUIRE(drive.events() == "-drive@40");
   CHECK(drive.trial.events()[0].json ==
-        R"({"trip":"drive","device":"car","started_at":1000,"ended_at":40000,"start":{"lat":50,)"
+        R"({"trip":"drive","device":"car","started_at":1000,"ended_at":40000,)"
+        R"("counted_from":1000,"counted_to":40000,"start":{"lat":50,)"
         R"("lon":8},"end":{"lat":50.02,"lon":8},"distance_m":2224,"distance_source":"positions",)"
         R"("top_speed":82.5,"reason":"stopped"})");
 }
