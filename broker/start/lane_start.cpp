@@ -2,7 +2,9 @@
 #include "broker/start/lane_start.hpp"
 
 #include <algorithm>
+#include <map>
 
+#include "broker/fleet/alert/trip_loss.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/session/context/planted_fault.hpp"
 #include "broker/session/leader/lane_commands.hpp"
@@ -50,6 +52,16 @@ std::vector<Bytes> find_unreadable_devices(const RecoveryTarget& target) {
   return devices;
 }
 
+void skip_offsets(const RecoveryTarget& target, Rollback rollback, WallMillis now,
+                  storage::Batch& first_rows) {
+  std::map<LaneId, std::uint64_t> earlier;
+  for (LaneId id = 0; id < cluster::lane_count && rollback == Rollback::deferred_writes; ++id) {
+    if (target.leads(id)) earlier[id] = floor_of_full_loss(target.lane(id));
+  }
+  skip_rolled_back_offsets(target, now, first_rows);
+  for (const auto& [id, floor] : earlier) note_deferred_loss(target.lane(id), floor, first_rows);
+}
+
 void hold_commands(const RecoveryTarget& target, WallMillis now, storage::Batch& first_rows) {
   storage::CommitUnit unit;
   for (LaneId id = 0; id < cluster::lane_count; ++id) {
@@ -81,7 +93,7 @@ Result<RecoveredLanes> recover_lanes(const storage::KvStore& store, const Recove
   lanes.has_skipped_offsets =
       is_rolled_back && has_only_copy &&
       node.shards.front()->settings().planted != PlantedFault::reuse_lost_offsets;
-  if (lanes.has_skipped_offsets) skip_rolled_back_offsets(target, now, first_rows);
+  if (lanes.has_skipped_offsets) skip_offsets(target, last.rollback, now, first_rows);
   if (has_only_copy && !node.hold_request.empty()) hold_commands(target, now, first_rows);
   return lanes;
 }

@@ -20,8 +20,10 @@ void judge_rollback(const StoreMarks& marks, LastRun& last) {
   last.is_restored = marks.is_restored && !is_damaged;
   if (is_damaged || marks.is_restored) {
     last.rollback = Rollback::anything;
-  } else if (marks.has_unsynced_writes || marks.has_deferred_writes) {
+  } else if (marks.has_unsynced_writes) {
     last.rollback = Rollback::unsynced_writes;
+  } else if (marks.has_deferred_writes) {
+    last.rollback = Rollback::deferred_writes;
   }
 }
 

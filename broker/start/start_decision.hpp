@@ -31,6 +31,7 @@ struct StoreMarks {
 
 enum class Rollback : std::uint8_t {
   none,
+  deferred_writes,  // Only what QoS 0 messages have written; see CommitUnit::is_deferrable.
   unsynced_writes,  // The start count survived, since it is always synced.
   anything,
 };

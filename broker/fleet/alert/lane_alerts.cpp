@@ -4,6 +4,7 @@
 #include "broker/fleet/alert/alert_step.hpp"
 #include "broker/fleet/alert/gap_filling.hpp"
 #include "broker/fleet/alert/open_trip.hpp"
+#include "broker/fleet/alert/trip_loss.hpp"
 #include "broker/fleet/alert/trip_step.hpp"
 #include "broker/fleet/alert/watch_step.hpp"
 #include "broker/mqtt/topics.hpp"
@@ -90,7 +91,7 @@ WatchDraft LaneAlerts::load(LaneState& lane, BytesView device) const {
     draft.watch.batch_due = known->second.batch_due;
     if (known->second.is_stored) return draft;
   }
-  if (const auto lost_at = lane.loss(context_.wall))
+  if (const auto lost_at = time_of_trip_loss(rows_, lane, device, context_.wall))
     end_trips_before(*lost_at, draft.watch, device);
   return draft;
 }
@@ -130,8 +131,6 @@ void LaneAlerts::erase_backlog(LaneState& lane, BytesView device, MeasurementTim
     }
   }
   std::erase_if(gaps, is_erased);
-  if (times.from <= context_.wall)
-    backlog.timeline.erased.add({times.from, std::min(times.to, context_.wall)});
   backlog.has_changed_timeline = backlog.has_changed_gaps = true;
 }
 
@@ -200,6 +199,15 @@ void LaneAlerts::on_logged_report(LaneState& lane, BytesView device, const Sampl
   store(lane, device, std::move(draft), unit);
 }
 
+void LaneAlerts::on_deferrable_report(LaneState& lane, BytesView device) {
+  if (definitions().trips().empty() || has_deferral_mark(rows_, lane, device) ||
+      rows_of(lane, device).load_watch().trips.open.empty())
+    return;
+  UnitDraft unit{context_.units};
+  set_deferral_mark(rows_, lane, device, true, unit);
+  unit.submit(true);
+}
+
 void LaneAlerts::on_tags_changed(LaneState& lane, BytesView device, const DeviceTags& before,
                                  UnitDraft& unit) {
   const AlertSet& set = definitions();
@@ -240,6 +248,8 @@ void LaneAlerts::store(LaneState& lane, BytesView device, WatchDraft draft, Unit
   // An event that was committed without its change would be produced again.
   NARU_INVARIANT(draft.watch.events.empty() || draft.watch.has_changed_alerts);
   rows.store(draft.watch, unit);
+  if (!draft.watch.events.empty() && draft.watch.trips.open.empty())
+    set_deferral_mark(rows_, lane, device, false, unit);
   repeat_present_states(definitions(), device, draft.watch);
   for (const AlertEvent& event : draft.watch.events) emit(lane, event, event.device, unit);
   if (!is_enabled()) return;

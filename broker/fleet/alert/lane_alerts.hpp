@@ -51,6 +51,8 @@ class LaneAlerts {
   // Does it all for an ordinary report. REQUIRES: DeviceRows::latest() has its change.
   void on_logged_report(LaneState& lane, BytesView device, const SampleNote& sample,
                         UnitDraft& unit);
+  // Call before a report whose write can be deferred; see trip_loss.hpp.
+  void on_deferrable_report(LaneState& lane, BytesView device);
   // REQUIRES: DeviceRows::latest() has the new tags.
   void on_tags_changed(LaneState& lane, BytesView device, const DeviceTags& before,
                        UnitDraft& unit);
@@ -74,8 +76,7 @@ class LaneAlerts {
     std::size_t alerts = 0, trips = 0;
   };
   // Drops the trips in progress that overlap these times, and the values and positions that were
-  // measured between them. Later samples of these times give no trips or events. Counts the open
-  // alerts and trips that it has changed.
+  // measured between them. Counts the open alerts and trips that it has changed.
   Erased erase_between(LaneState& lane, BytesView device, WallMillis from, WallMillis to,
                        UnitDraft& unit);
 

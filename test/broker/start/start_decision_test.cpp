@@ -49,8 +49,11 @@ TEST_CASE("start: only the stop of the very last run counts") {
 
 TEST_CASE("start: the marks decide the kind of rollback") {
   CHECK(start_with({}).last_run.rollback == Rollback::none);
+  CHECK(start_with({.has_deferred_writes = true}).last_run.rollback == Rollback::deferred_writes);
+  CHECK(start_with({.has_deferred_writes = true}).node.incarnation == 8);
   for (const StoreMarks& marks :
-       {StoreMarks{.has_unsynced_writes = true}, StoreMarks{.has_deferred_writes = true}}) {
+       {StoreMarks{.has_unsynced_writes = true},
+        StoreMarks{.has_unsynced_writes = true, .has_deferred_writes = true}}) {
     CHECK(start_with(marks).last_run.rollback == Rollback::unsynced_writes);
     CHECK(start_with(marks).node.incarnation == 8);
   }

@@ -139,3 +139,21 @@ def test_a_crash_does_not_take_back_a_version_that_the_device_has_read(start_pi,
     version = json.loads(car.take().payload)["version"]
     wait_until(lambda: commits(broker) > before, 15, "a sync before the deferral ends")
     assert broker.crash_and_restart().get("/v1/devices/car/state")["version"] == version
+
+
+def test_a_crash_ends_only_the_trips_that_have_had_reports_at_qos_0(start_pi, join):
+    broker = start_pi()
+    assert broker.api("PUT", "/v1/trips/drive", {"begin": "speed > 5"})[0] < 300
+    hub = join(broker, V5, "hub")
+    for device in "van", "car":
+        hub.publish(f"vehicles/{device}/telemetry", '{"speed": 50}', 1)
+    before = commits(broker)
+    for speed in range(51, 51 + REPORTS):
+        hub.publish(TELEMETRY, json.dumps({"speed": speed}))
+        wait_until(lambda n=speed: n in speeds(broker), 20, "the record")
+    assert commits(broker) - before < REPORTS / 2
+    broker.crash_and_restart().restart()  # A later start must still know what was lost.
+    for device, reason in ("van", "stopped"), ("car", "rolled_back"):
+        join(broker).publish(f"vehicles/{device}/telemetry", '{"speed": 0}', 1)
+        trips = broker.get(f"/v1/devices/{device}/trips?from=0")["trips"]
+        assert [trip["reason"] for trip in trips] == [reason]
