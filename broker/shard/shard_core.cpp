@@ -298,8 +298,9 @@ void ShardCore::on(hop::Forward& forward) {
 void ShardCore::on(hop::StreamAppend& append) {
   beat().note(append);
   if (refuse_if_taken_over(lanes_, fleet(), append)) return;
-  if (append.stream == state_stream) return fleet().on(append);
   if (append.stream == bridge_stream) return requeue_for_bridge(*this, append);
+  if (!devices_->uploads.admit(append)) return;
+  if (append.stream == state_stream) return fleet().on(append);
   append_to_stream(lanes_, fleet(), append);
 }
 

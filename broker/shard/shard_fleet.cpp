@@ -16,7 +16,8 @@ ShardFleet::ShardFleet(LaneContext& context, LaneParts& parts, Publisher& publis
       aws_iot(context, fleet.replies(), shadows, jobs),
       lorawan(context, parts.rows, parts.commands, parts.outboxes, publisher, fleet.presence(),
               fleet.states()),
-      mappings(context, parts, fleet.presence()) {
+      mappings(context, parts, fleet.presence()),
+      uploads(context, fleet) {
   configure(context.settings.fleet);
 }
 

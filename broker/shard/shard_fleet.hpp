@@ -7,6 +7,7 @@
 #pragma once
 
 #include "broker/fleet/aws_iot/lane_aws_iot.hpp"
+#include "broker/fleet/erasure/upload_screen.hpp"
 #include "broker/fleet/firmware/lane_firmware.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/fleet/lorawan/lane_lorawan.hpp"
@@ -28,6 +29,7 @@ struct ShardFleet {
   LaneAwsIot aws_iot;
   LaneLorawan lorawan;
   LaneMappings mappings;
+  UploadScreen uploads;
 };
 
 }  // namespace naru::broker

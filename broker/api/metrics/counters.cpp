@@ -36,7 +36,9 @@ constexpr std::string_view beyond =
 constexpr std::string_view ignored_reports_metric = "naru_ignored_reports_total";
 constexpr std::string_view ignored_reports =
     "Reports that changed no device state. too_old: the state had the same or newer values. "
-    "no_values: the report was empty. not_object: the payload was not a JSON object.";
+    "no_values: the report was empty. not_object: the payload was not a JSON object. "
+    "erased: the report had samples of an erased range, which were dropped; it counts once for "
+    "each rule, also for one that writes to a stream.";
 
 // clang-format off
 constexpr auto counter_table = std::to_array<MetricRow<ShardCounters>>({
@@ -58,6 +60,7 @@ constexpr auto counter_table = std::to_array<MetricRow<ShardCounters>>({
   {&C::late_reports, ignored_reports_metric, counter, ignored_reports, {"reason", "too_old"}},
   {&C::empty_reports, ignored_reports_metric, counter, ignored_reports, {"reason", "no_values"}},
   {&C::non_object_reports, ignored_reports_metric, counter, ignored_reports, {"reason", "not_object"}},
+  {&C::erased_reports, ignored_reports_metric, counter, ignored_reports, {"reason", "erased"}},
   {&C::connects,           "naru_connects_total",           counter, "Connections that were accepted with CONNACK."},
   {&C::failed_handshakes,  "naru_failed_handshakes_total",  counter, "Failed TLS, WebSocket or PROXY protocol handshakes."},
   {&C::refused_connects,   "naru_refused_connects_total",   counter, "Rejected CONNECT packets."},

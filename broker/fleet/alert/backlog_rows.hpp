@@ -37,7 +37,7 @@ struct TimelineRow {
   std::uint64_t usual_ms = 0;      // The usual time between the device's samples; 0 at first.
   std::uint32_t waiting_rows = 0;  // The number of its LateSamplesRows.
   LeftOutSamples left_out;
-  MeasurementTimes erased;  // Samples of these times give no trips or events.
+  MeasurementTimes erased;  // See ../lane/erased_ranges.hpp.
   // The latest ways that no trip has counted. They are left out until late samples show them.
   std::vector<WatchSpan> unseen{};
   bool has_undecided = false;  // Set while a Gap has undecided alerts, which any sample can decide.

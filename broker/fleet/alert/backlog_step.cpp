@@ -177,8 +177,7 @@ std::size_t encoded_bytes(const T& value) {
 }  // namespace
 
 bool is_usual_sample(const TimelineRow& timeline, const ReplacedValues& replaced, WallMillis at) {
-  if (replaced.newest_at > at || replaced.oldest_at + longest_usual_pause(timeline.usual_ms) < at ||
-      timeline.erased.overlaps(at, at))
+  if (replaced.newest_at > at || replaced.oldest_at + longest_usual_pause(timeline.usual_ms) < at)
     return false;
   return replaced.newest_at == at || usual_ms_after(timeline.usual_ms, at - replaced.newest_at) ==
                                          std::max(timeline.usual_ms, usual_ms_min);
@@ -232,10 +231,6 @@ void BacklogStep::before_merge(const DeviceState& state, const StateLeaves& valu
   if (!sample.is_device_time && timeline.usual_ms == 0) return;
   if (!backlog_.opened.empty() && !extend_last_sample(context_.set, backlog_.opened, values, at))
     keep_opened();
-  if (sample.is_device_time && timeline.erased.overlaps(at, at)) {
-    sample.kind = SampleNote::Kind::ignored;
-    return;
-  }
   if (sample.is_device_time) sample.taken_for = take_late(values, at);
   const bool is_usual = is_usual_sample(timeline, replaced, at);
   if (is_usual && newest_time(state.reported.leaves(), context_.wall + clock_tolerance) <= at)

@@ -15,9 +15,11 @@ namespace naru::broker {
 namespace {
 
 bool knows_device(const LaneState& lane, BytesView device) {
-  return lane.devices().find_slot(device) != nullptr || lane.ledger().knows(device) ||
-         std::ranges::any_of(lane.streams(),
-                             [&](const auto& each) { return each.second.knows(device); });
+  const DeviceSlot* const slot = lane.devices().find_slot(device);
+  return (slot != nullptr && !has_only_erased_ranges(lane.devices(), device)) ||
+         lane.ledger().knows(device) || std::ranges::any_of(lane.streams(), [&](const auto& each) {
+           return each.second.knows(device);
+         });
 }
 
 void count_device_row(DeviceRowKind kind, const Bytes& row, ErasureReport& report) {
@@ -52,13 +54,12 @@ void DeviceErasure::step(LaneShard& lanes, LaneFleet& fleet, std::uint64_t reque
     erase_commands(lane, parts, unit);
     if (scope_.is_whole()) {
       erase_all(lane, parts, fleet, unit);
-      unit.submit(true);
-      parts.outboxes.drop_waiting(lane, scope_.device);
-    } else {
-      if (lanes.context().settings.planted != PlantedFault::keep_erased_state)
-        erase_range(lane, parts, fleet, unit);
-      unit.submit(true);
+    } else if (lanes.context().settings.planted != PlantedFault::keep_erased_state) {
+      erase_range(lane, parts, fleet, unit);
     }
+    fleet.erased().add(lane, scope_.device, {scope_.from, scope_.to}, unit);
+    unit.submit(true);
+    if (scope_.is_whole()) parts.outboxes.drop_waiting(lane, scope_.device);
     stage_ = Stage::change_log;
     return lanes.await_commits(scope_.device, request);
   }

@@ -23,6 +23,22 @@ bool reads_topic(const Rule& rule, BytesView topic) {
   return !rule.name.empty() && takes_topic(rule, topic);
 }
 
+const RuleSet& rules_of(const RuleSnapshot& snapshot) {
+  static const RuleSet none;
+  return snapshot.rules ? *snapshot.rules : none;
+}
+
+// Returns the times of its receipt, by this broker and by a gateway, and those that it carries.
+std::vector<MeasurementTimes::Span> times_beside_payload(const storage::MessageView& message) {
+  std::vector<MeasurementTimes::Span> times =
+      MeasurementTimes::from_properties(message.properties).spans();
+  const WallMillis received_at = message.stamp.received_at;
+  times.push_back({received_at, received_at});
+  if (const WallMillis at = mqtt::gateway_time(message.properties, received_at); at != 0)
+    times.push_back({at, at});
+  return times;
+}
+
 // A dead letter of a rule still has the encoding in which its device has sent it.
 SharedBytes decode_for_rule(const Rule& rule, const storage::MessageView& message) {
   DecodedPayload decoded{message};
@@ -117,20 +133,8 @@ bool ErasureMatcher::is_dead_letter_of_device(const storage::StreamRow& row,
   return find_mapping_rule(message) != nullptr;
 }
 
-ErasureMatch ErasureMatcher::match_times(BytesView stream, const storage::StreamRow& row,
-                                         const storage::MessageView& message) {
-  if (scope_.contains(message.stamp.received_at)) return ErasureMatch::covered;
-  if (message.stamp.received_at < scope_.from || is_audit_record(message))
-    return ErasureMatch::none;
-  const WallMillis by_gateway = mqtt::gateway_time(message.properties, message.stamp.received_at);
-  if (by_gateway != 0 && scope_.contains(by_gateway)) return ErasureMatch::covered;
-  const auto carried = MeasurementTimes::from_properties(message.properties);
-  if (carried.overlaps(scope_.from, scope_.to)) return ErasureMatch::covered;
-  if (message.topic.starts_with("$events/"))
-    return carried.empty() ? match_event_times(scope_, message.payload) : ErasureMatch::none;
-
-  static const RuleSet no_rules;
-  const RuleSet& rules = rules_.rules ? *rules_.rules : no_rules;
+ErasureMatcher::Reading ErasureMatcher::read(BytesView stream, const storage::StreamRow& row,
+                                             const storage::MessageView& message) {
   storage::StreamRow record = row;
   const bool is_as_sent = is_dead(static_cast<StreamNote>(row.note)) &&
                           !parse_sink_note(parse_note_text(row.note_text).rule);
@@ -138,22 +142,56 @@ ErasureMatch ErasureMatcher::match_times(BytesView stream, const storage::Stream
     record.key = scope_.device;
     record.note_text = rule->name;
   }
-  const Bytes home = restore_record(record, message, stream, rules);
+  const Bytes home = restore_record(record, message, stream, rules_of(rules_));
   const SampleReader& reader =
       readers_.try_emplace(home, rules_, home, SampleReader::Mode::history).first->second;
-  const std::vector<TimedSample> samples = reader.read(record);
+  std::vector<TimedSample> samples = reader.read(record);
+  return {std::move(record), reader, std::move(samples), is_as_sent};
+}
+
+std::vector<MeasurementTimes::Span> ErasureMatcher::times_of(BytesView device, BytesView stream,
+                                                             const storage::StreamRow& row,
+                                                             const storage::MessageView& message) {
+  scope_.device = device;
+  std::vector<MeasurementTimes::Span> times = times_beside_payload(message);
+  if (message.topic.starts_with("$events/")) return times;
+  for (const TimedSample& each : read(stream, row, message).samples)
+    times.push_back({each.at, each.at});
+  return times;
+}
+
+ErasureMatch ErasureMatcher::match_times(BytesView stream, const storage::StreamRow& row,
+                                         const storage::MessageView& message) {
+  if (scope_.contains(message.stamp.received_at)) return ErasureMatch::covered;
+  if (message.stamp.received_at < scope_.from || is_audit_record(message))
+    return ErasureMatch::none;
+  const auto overlaps = [this](const MeasurementTimes::Span& each) {
+    return each.from <= scope_.to && scope_.from <= each.to;
+  };
+  if (std::ranges::any_of(times_beside_payload(message), overlaps)) return ErasureMatch::covered;
+  const auto carried = MeasurementTimes::from_properties(message.properties);
+  if (message.topic.starts_with("$events/"))
+    return carried.empty() ? match_event_times(scope_, message.payload) : ErasureMatch::none;
+
+  const auto [record, reader, samples, is_as_sent] = read(stream, row, message);
   if (std::ranges::any_of(samples, [&](const auto& each) { return scope_.contains(each.at); }))
     return ErasureMatch::covered;
-  const bool is_dated_by_rule = std::ranges::any_of(rules, [&](const Rule& rule) {
+  const bool has_state_rule = std::ranges::any_of(rules_of(rules_), [&](const Rule& rule) {
     return rule.stream == state_stream && reads_topic(rule, message.topic);
   });
   const auto arrival = static_cast<std::int64_t>(message.stamp.received_at);
   const RecordZones::Zone zone = reader.zones().find(record);
   const bool knows_zone = !zone || (*zone)(arrival, arrival) != unknown_utc_time;
-  if (is_dated_by_rule && knows_zone && !(is_as_sent && samples.empty())) return ErasureMatch::none;
+  const bool is_dated_by_rule = has_state_rule && knows_zone && !(is_as_sent && samples.empty());
+  if (is_dated_by_rule && std::ranges::all_of(samples, &TimedSample::is_device_time))
+    return ErasureMatch::none;
   storage::MessageView plain;
   if (!storage::decode_message(*record.message, plain)) return ErasureMatch::doubtful;
   const ErasureMatch match = match_report_times(scope_, plain.payload, {zone.get(), arrival});
+  // The rule has dated it by its arrival, so a time in it may be that of something else.
+  if (is_dated_by_rule)
+    return match != ErasureMatch::none && is_json(plain.payload) ? ErasureMatch::doubtful
+                                                                 : ErasureMatch::none;
   if (match != ErasureMatch::none) return match;
   return quotes_state(message.topic) && carried.empty() ? ErasureMatch::doubtful : match;
 }

@@ -14,6 +14,7 @@
 #include <map>
 
 #include "broker/fleet/history/sample_reader.hpp"
+#include "broker/rules/measurement_times.hpp"
 #include "storage/tables/erasure_rows.hpp"
 
 namespace naru::broker {
@@ -37,8 +38,22 @@ class ErasureMatcher {
   // Another client's message is doubtful if only its topic names the device. For a range, it is
   // also doubtful unless a state rule maps it: it can be the device's configuration.
   ErasureMatch match_retained(const storage::MessageRef& message);
+  // Returns the times by which a record of this device is proved to belong to a range: those of its
+  // receipt and of its samples, and those that it carries. The scope is this device's afterwards.
+  std::vector<MeasurementTimes::Span> times_of(BytesView device, BytesView stream,
+                                               const storage::StreamRow& row,
+                                               const storage::MessageView& message);
 
  private:
+  // A stored message as its device's history would read it.
+  struct Reading {
+    storage::StreamRow record;
+    const SampleReader& reader;
+    std::vector<TimedSample> samples;
+    bool is_as_sent = false;  // Set for a rule's dead letter and for a retained message.
+  };
+  Reading read(BytesView stream, const storage::StreamRow& row,
+               const storage::MessageView& message);
   // Returns the key that the rule at this place gives the message, or an empty string.
   Bytes key_by_rule(std::size_t place, const storage::MessageView& message) const;
   // Returns a rule that gives the message the device's key, or null. It prefers a state rule.

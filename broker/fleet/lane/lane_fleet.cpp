@@ -47,7 +47,8 @@ LaneFleet::LaneFleet(LaneContext& context, DeviceRows& rows, const LaneClients& 
       states_(context, rows, clients, replies_, enabled_, alerts_),
       telemetry_(context, streams, states_),
       guards_(context, rows, states_, telemetry_, presence_),
-      replays_(context, states_, replies_, enabled_) {}
+      replays_(context, states_, replies_, enabled_),
+      erased_(context, rows) {}
 
 void LaneFleet::connect(DeviceProtocols all, DeviceProtocols enabled) {
   all_ = std::move(all);
@@ -96,6 +97,8 @@ bool LaneFleet::on_report(hop::StreamAppend& report, UnitDraft& unit) {
     context_.units.refuse(report.reply);
     return false;
   }
+  if (context_.settings.may_defer_writes && report.reply.number == 0)
+    alerts_.on_deferrable_report(context_.led(report.lane), report.key);
   presence_.on_report(report);
   const ReportHead head = head_of_report(report);
   for (DeviceProtocol* const protocol : enabled_) protocol->on_report(report, head);

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "broker/fleet/lane/device_index.hpp"
+#include "broker/fleet/lane/erased_ranges.hpp"
 #include "broker/fleet/lane/guard_check.hpp"
 #include "broker/fleet/lane/instruction_replays.hpp"
 
@@ -30,6 +31,7 @@ class LaneFleet final : public DeviceEvents, public CommandDelivery {
 
   LanePresence& presence() { return presence_; }
   LaneAlerts& alerts() { return alerts_; }
+  ErasedRanges& erased() { return erased_; }
   DeviceIndex& index() { return index_; }
   LaneDeviceStates& states() { return states_; }
   DeviceReplies& replies() { return replies_; }
@@ -39,6 +41,7 @@ class LaneFleet final : public DeviceEvents, public CommandDelivery {
     index_.clear(lane.lane());
     presence_.begin(lane);
     alerts_.begin(lane);
+    erased_.begin(lane);
   }
   void on_tick() override;
   void flush() override { telemetry_.flush(); }
@@ -80,6 +83,7 @@ class LaneFleet final : public DeviceEvents, public CommandDelivery {
   LaneTelemetry telemetry_;
   GuardCheck guards_;
   InstructionReplays replays_;
+  ErasedRanges erased_;
 };
 
 }  // namespace naru::broker

@@ -28,7 +28,7 @@ struct TrafficCounters {
 struct SessionCounters {
   std::uint64_t expired_sessions = 0, unreadable_replies = 0;
   std::uint64_t unmerged_reports = 0, future_reports = 0, refused_results = 0;
-  std::uint64_t late_reports = 0, empty_reports = 0, non_object_reports = 0;
+  std::uint64_t late_reports = 0, empty_reports = 0, non_object_reports = 0, erased_reports = 0;
 };
 
 // Plain counters; summed over shards when somebody asks (storage/base/metrics.hpp).

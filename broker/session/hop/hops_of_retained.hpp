@@ -14,6 +14,9 @@ struct RetainedPut {
   Carried message;  // An empty payload clears.
   ReplyTo reply;
   Repeat repeat = Repeat::none;
+  // If set, it clears the topic only of the publish whose origin and stamp the message has. It is
+  // not encoded, because a RetainedPut stays on its node.
+  bool withdraws = false;
   template <class Archive>
   void fields(Archive& a) {
     a(message, reply, repeat);

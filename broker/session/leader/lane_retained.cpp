@@ -47,6 +47,11 @@ bool fits_in_place(const Message& message, const Message& replaced) {
   return message.encoded().size() <= std::max(always_fits, replaced.encoded().size());
 }
 
+auto name_of_publish(const MessageView& message) {
+  return std::tuple{message.origin, message.stamp.epoch, message.stamp.publish,
+                    message.stamp.received_at};
+}
+
 }  // namespace
 
 LaneRetained::LaneRetained(LaneContext& context) : context_(context) {
@@ -111,6 +116,17 @@ void LaneRetained::write(BytesView topic, std::uint64_t version, const MessageRe
   unit.submit(reply.number != 0);
 }
 
+// The clear gets the very next version, so that it loses to a newer message on another node.
+void LaneRetained::drop_if_withdrawn(BytesView topic) {
+  const RetainedMessage* const current = withdrawn_.empty() ? nullptr : index_.find(topic);
+  if (current == nullptr || withdrawn_.find(name_of_publish(current->message->view())) == nullptr)
+    return;
+  const std::uint64_t version = current->version + 1;
+  index_.put(topic, {version, nullptr});
+  write(topic, version, nullptr, {});
+  tell(topic, version, nullptr);
+}
+
 // ---- with other nodes --------------------------------------------------------------------------
 
 void LaneRetained::tell(BytesView topic, std::uint64_t version, const MessageRef& message) {
@@ -132,6 +148,7 @@ void LaneRetained::on(hop::RetainedCopy& copy) {
   if (maker == context_.settings.cluster.member) {
     tell(copy.topic, copy.version, copy.message.message);
   }
+  drop_if_withdrawn(copy.topic);
 }
 
 // A newer version may be known here. Whichever is current has to be on disk.
@@ -147,6 +164,7 @@ void LaneRetained::on(const hop::RetainedStore& store) {
              hop::RetainedStored{store.number, self, false});
   unit.retains(store.topic);
   unit.submit(true);
+  drop_if_withdrawn(store.topic);
 }
 
 // Each shard of the other node is asked by one of ours.
@@ -274,6 +292,10 @@ void LaneRetained::end_clears() {
 void LaneRetained::on(hop::RetainedPut& put) {
   const MessageRef& message = put.message.message;
   const BytesView topic = message->view().topic;
+  if (put.withdraws) {
+    withdrawn_.put(name_of_publish(message->view())) = true;
+    return drop_if_withdrawn(topic);
+  }
   if (context_.units.is_behind_failed(put.reply)) return context_.units.refuse(put.reply);
   // A topic that has none is cleared on disk all the same: what cleared it in memory may still be
   // on its way there.
@@ -296,6 +318,7 @@ void LaneRetained::on(hop::RetainedPut& put) {
                  put.reply);
   }
   store(topic, clears ? nullptr : message, put.reply);
+  drop_if_withdrawn(topic);
 }
 
 hop::RetainedFound LaneRetained::find(const hop::RetainedQuery& query, std::size_t topics) const {

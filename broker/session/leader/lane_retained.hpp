@@ -15,6 +15,7 @@
 
 #include <map>
 #include <set>
+#include <tuple>
 #include <vector>
 
 #include "broker/mqtt/routing/retained_index.hpp"
@@ -63,6 +64,8 @@ class LaneRetained {
   }
   void tell(BytesView topic, std::uint64_t version, const storage::MessageRef& message);
   void end_clears();
+  // Clears the topic if its message is one of `withdrawn_`.
+  void drop_if_withdrawn(BytesView topic);
 
   // A version is a hybrid clock's time and the node: later than any that this shard has seen, and
   // never the same on two nodes.
@@ -87,6 +90,9 @@ class LaneRetained {
   std::set<Bytes> failed_;
   // Publishes that are tried until all have them: their second copy would undo what came since.
   RecentMap<storage::Origin, bool> made_{8'192};
+  // See RetainedPut::withdraws. The publish itself can arrive after its withdrawal.
+  using PublishName = std::tuple<storage::Origin, std::uint64_t, std::uint64_t, WallMillis>;
+  RecentMap<PublishName, bool> withdrawn_{1'024};
   Asked asked_;
   std::map<Place, hop::RetainedWalk> early_;  // Of nodes that this one has not found yet.
   std::uint64_t questions_ = 0;

@@ -68,7 +68,11 @@ ErasedData::ErasedData(const World& world, WallMillis its_asked_at)
     const bool is_covered =
         (report.measured_at >= erasure.from && has_report_times) ||
         (report.first_sent_at >= erasure.from && report.answered_at <= erasure.to);
-    if (is_settled && is_covered) serials.insert(serial);
+    // The margin is for the clock of the lane's leader, which ends the range that is remembered.
+    const bool is_late_upload = report.attempts == 0 && is_covered && has_report_times &&
+                                report.measured_at >= erasure.from && !erasure.has_wrong_clock &&
+                                report.measured_at + minute_ms < asked_at;
+    if ((is_settled && is_covered) || is_late_upload) serials.insert(serial);
     serials_end = serial + 1;
     const bool may_have_expired =
         stream.retention_bytes != 0 ||

@@ -38,7 +38,7 @@ struct ErasedData {
   // Of late reports whose values are dated by their receipt, and whose records can have expired.
   std::set<std::size_t> undatable;
   // Set if a report from the range, or from before it, can have arrived after the erasure. The
-  // broker stores such a report, and derives events from it; see erasure.md.
+  // broker stores a report from before the range, and derives events from it.
   bool may_have_late_upload = false;
 };
 

@@ -61,7 +61,8 @@ class ErasureOperator final : public ErasureCheck {
   // A range is in the broker's time, so with a wrong clock the checkers could not know its reports.
   void begin() {
     DataEvents::Erasure erasure{.car = car_, .asked_at = world_.wall()};
-    if (!world_.has("wrong-clock") && rng_.chance(0.75)) {
+    erasure.has_wrong_clock = world_.has("wrong-clock");
+    if (!erasure.has_wrong_clock && rng_.chance(0.75)) {
       erasure.from = some_recent_time();
       erasure.to = some_recent_time();
       if (erasure.from > erasure.to) std::swap(erasure.from, erasure.to);

@@ -23,20 +23,22 @@ inline constexpr BytesView telemetry_stream = "telemetry";
 
 // What has happened to the data, as the checkers of all parts need to know it.
 struct DataEvents {
-  // It covers the stored records that were received in [from, to], and later ones with a value that
-  // was measured then. The operator repeats the request until it is confirmed.
+  // It covers the records that were received in [from, to], and later ones with a value that was
+  // measured then, whenever they arrive. The operator repeats the request until it is confirmed.
   struct Erasure {
     const Car* car = nullptr;
     WallMillis from = 0, to = no_event;
     WallMillis asked_at = 0, ended_at = no_event;  // The first request, and the answer 200.
     bool is_confirmed = false;                     // Until then, it may have erased any part.
+    bool has_wrong_clock = false;  // Set if the broker can take a later report for an earlier one.
 
     // An erasure of the whole car also ends its session and cancels its open commands.
     bool is_whole() const { return from == 0 && to == no_event; }
     // Returns false if a record of this report must survive. The broker has received the report at
     // some time from its first attempt to `stored_by`.
     bool may_cover(const Report& report, WallMillis stored_by = no_event) const {
-      return report.attempts != 0 && report.first_sent_at <= ended_at && report.measured_at <= to &&
+      const bool is_earlier = std::min(report.first_sent_at, report.measured_at) <= ended_at;
+      return report.attempts != 0 && (is_earlier || has_wrong_clock) && report.measured_at <= to &&
              (report.measured_at >= from || (report.first_sent_at <= to && stored_by >= from));
     }
   };
