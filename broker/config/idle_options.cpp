@@ -4,8 +4,6 @@
 #include <algorithm>
 #include <string>
 
-#include "broker/bridge/topic_rule.hpp"
-
 namespace naru::broker {
 namespace {
 
@@ -39,19 +37,6 @@ void check_listener_options(const ListenerConfig& one, const SectionNotices& sec
               "does not end with '/', so filters that begin with a wildcard are rejected");
 }
 
-// Returns true for the bridge of a Pi or a gateway whose topic lines seem to keep every report
-// during an outage. An operator who has written one of the two options knows about QoS 0.
-bool loses_qos0_reports(const Config& config, const BridgeConfig& one) {
-  const auto& written = config.places.by_key;
-  if (written.contains("upgrade_outgoing_qos") || written.contains("queue_qos0_messages"))
-    return false;
-  if (is_lazy(config, one) || (config.profile != Profile::pi && one.devices.empty())) return false;
-  return std::ranges::any_of(one.topics, [](const std::string& line) {
-    const auto rule = TopicRule::parse(line);
-    return rule && rule->leads_from(Side::local) && rule->qos != mqtt::Qos::at_most_once;
-  });
-}
-
 void check_bridge_options(const Config& config, const BridgeConfig& one,
                           const SectionNotices& section) {
   const std::string not_encrypted =
@@ -74,11 +59,6 @@ void check_bridge_options(const Config& config, const BridgeConfig& one,
               is_lazy(config, one) && one.local_cleansession.value_or(one.cleansession),
               "lazy never reconnects with a clean session, because nothing is queued: set "
               "local_cleansession false");
-  section.add("connection", loses_qos0_reports(config, one),
-              one.name +
-                  " drops messages that were published with QoS 0 while its link is down; to keep "
-                  "them set 'upgrade_outgoing_qos true', and to drop them without this notice set "
-                  "'upgrade_outgoing_qos false'");
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "broker/session/hop/subscription_options.hpp"
 #include "storage/base/byte_reader.hpp"
 #include "storage/base/byte_writer.hpp"
 
@@ -46,8 +47,10 @@ Pressure ShardRoutes::would_add(BytesView topic, bool is_acknowledged,
   Pressure added = 0;
   for (const Route& route : matches.routes) {
     const bool is_in_lane = route.kind == Route::Kind::session || route.kind == Route::Kind::lane;
+    const bool may_be_bridged = !settings.bridge_clients.empty() && (route.options & qos_bits) != 0;
     const bool is_stored =  // Perhaps in the spool.
-        (route.is_queued() && is_acknowledged) || (is_in_lane && settings.stores_qos0());
+        (route.is_queued() && is_acknowledged) ||
+        (is_in_lane && (settings.stores_qos0() || may_be_bridged));
     if (is_stored || route.kind == Route::Kind::rule) return on_disk | on_mail;
     if (route.kind != Route::Kind::connection || route.place != settings.place()) added = on_mail;
   }

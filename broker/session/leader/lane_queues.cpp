@@ -25,10 +25,21 @@ bool goes_back(LaneState& lane, Delivery& delivery, const MessageView& view) {
   return session != nullptr && session->client_id == view.sender;
 }
 
+// Returns true if the session is a bridge's, with a topic line of QoS 1 or 2 for the topic.
+bool is_bridged_reliably(const ShardSettings& settings, const Session& session, BytesView topic) {
+  return std::ranges::count(settings.bridge_clients, session.client_id) != 0 &&
+         std::ranges::any_of(session.filters, [topic](const FilterView& row) {
+           return (row.options & qos_bits) != 0 && mqtt::filter_matches(row.filter, topic);
+         });
+}
+
 // A connected client gets QoS 0 at once, unless that would overtake what is queued for it.
-bool is_queued_at_qos0(const ShardSettings& settings, const Session* session,
+bool is_queued_at_qos0(const ShardSettings& settings, const Session* session, BytesView topic,
                        std::uint8_t options) {
-  if (session == nullptr || !settings.queues_qos0_for(session->client_id)) return false;
+  if (session == nullptr) return false;
+  if (!settings.queues_qos0_for(session->client_id) &&
+      !is_bridged_reliably(settings, *session, topic))
+    return false;
   if (session->group || (options & (lent_flag | member_flag)) != 0) return false;
   return !session->queue.attached() || session->queue.waiting() > session->queue.in_flight();
 }
@@ -198,7 +209,8 @@ void LaneQueues::deliver_qos0(LaneState& lane, const Carried& message, const Del
     if (matched) deliver_now(*session, message, *matched);
     return;
   }
-  if (references != nullptr && is_queued_at_qos0(context_.settings, session, delivery.options)) {
+  if (references != nullptr &&
+      is_queued_at_qos0(context_.settings, session, view.topic, delivery.options)) {
     enqueue_one(lane, delivery, view, *references);
     return;
   }

@@ -279,18 +279,6 @@ def test_a_file_in_conf_d_that_is_not_read_gets_a_warning(pi, command):
 
 
 @pytest.mark.unsanitized
-@pytest.mark.parametrize(
-    ("line", "is_named"),
-    [("", True), ("upgrade_outgoing_qos false", False), ("queue_qos0_messages true", False)],
-)
-def test_a_car_that_loses_qos0_reports_gets_a_notice(pi, line, is_named):
-    lines = car_lines(free_port()).replace("upgrade_outgoing_qos true", line)
-    pi.append("/etc/naru/conf.d/car.conf", f"listener 1883\nallow_anonymous true\n{lines}")
-    output = pi.shell("narud --check -c /etc/naru/naru.conf")
-    assert ("set 'upgrade_outgoing_qos true'" in output) == is_named
-
-
-@pytest.mark.unsanitized
 def test_the_advice_on_client_ids_names_the_effect_on_a_shared_user(pi):
     start_mosquitto(pi)
     output = pi.shell("narud --check -c /etc/mosquitto/mosquitto.conf")

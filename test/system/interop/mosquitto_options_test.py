@@ -280,14 +280,15 @@ def test_a_lazy_bridge_connects_at_its_threshold(start_broker, join, remote):
 def test_qos0_for_a_bridge_waits_through_an_outage_and_a_restart(start_broker, join):
     hub = start_broker(f"listener {free_port()} 127.0.0.1")
     there = join(hub, V5, "there", **keep(V5))
-    there.subscribe("a", 1)
+    there.subscribe("+", 1)
     there.disconnect()
     hub.settings += "\nqueue_qos0_messages true"
     hub.terminate()
-    house = start_broker("queue_qos0_messages true", "connection up\n"
-                         f"address 127.0.0.1:{hub.port}\ntopic a out 1\nrestart_timeout 1")
+    house = start_broker("", f"connection up\naddress 127.0.0.1:{hub.port}\n"
+                         "topic a out 1\ntopic b out 0\nrestart_timeout 1")
     here = join(house)
     here.publish("a", b"1", 0)
+    here.publish("b", b"not queued", 0)
     here.publish("a", b"end", 1)
     house.restart()
     hub.start()
