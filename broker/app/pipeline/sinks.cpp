@@ -66,6 +66,11 @@ bool continues_files(const SinkConfig& one, const SinkConfig& next) {
          next.directory == one.directory;
 }
 
+void log_unfinished(const SinkConfig& sink, const Bytes& failure) {
+  if (!failure.empty())
+    log(Severity::error, "sink_files_unfinished", {{"sink", sink.name}, {"why", failure}});
+}
+
 }  // namespace
 
 Result<void> Sinks::start(const Config& config, const storage::KvStore& store, SinkNode node) {
@@ -155,7 +160,14 @@ void Sinks::stop() {
   const std::vector<Running> all = running();
   for (const Running& each : all) each.link->begin_stop();
   for (const Running& each : all) {
-    if (!each.link->stop()) hung_.push_back(each.config.name);
+    const SinkConfig& sink = each.config;
+    if (!each.link->stop()) hung_.push_back(sink.name);
+    if (sink.kind != SinkKind::file || !sink.refusal.empty() ||
+        std::ranges::count(hung_, sink.name) != 0)
+      continue;
+    // The next start may not have this sink, and nothing else would finish its files.
+    if (const auto lanes = each.link->lanes_at_rest())
+      log_unfinished(sink, FileTarget::finish_left_parts(file_settings(sink, node_), *lanes));
   }
 }
 
@@ -167,8 +179,7 @@ void Sinks::finish_files() {
     const Bytes failure = std::ranges::count(hung_, sink.name) != 0
                               ? Bytes{"the target is hung"}
                               : FileTarget::finish_left_parts(file_settings(sink, node_));
-    if (!failure.empty())
-      log(Severity::error, "sink_files_unfinished", {{"sink", sink.name}, {"why", failure}});
+    log_unfinished(sink, failure);
   }
 }
 

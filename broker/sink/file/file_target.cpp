@@ -103,12 +103,15 @@ FileTarget::FileTarget(boost::asio::io_context& context, SinkTargetOwner* owner,
 
 FileTarget::~FileTarget() = default;
 
-Bytes FileTarget::finish_left_parts(FileSettings settings) {
+Bytes FileTarget::finish_left_parts(FileSettings settings, const std::vector<SinkLane>& lanes) {
   std::error_code ignored;
   if (!fs::is_directory(settings.directory, ignored)) return {};
   boost::asio::io_context unused;
   FileTarget target{unused, nullptr, std::move(settings)};
-  for (const PartRef& part : target.parts_) target.finish(*part);
+  target.on_lanes(lanes);
+  for (const PartRef& part : target.parts_) {
+    if (target.is_committed(*part)) target.finish(*part);
+  }
   return target.failure_;
 }
 

@@ -54,8 +54,9 @@ class FileTarget final : public SinkTarget {
   ~FileTarget() override;
 
   // Finishes the parts of a sink that has stopped and will not take them up again. Returns the
-  // failure, or an empty string. Any thread.
-  static Bytes finish_left_parts(FileSettings settings);
+  // failure, or an empty string. A sink that may run again passes its lanes, and keeps the parts
+  // that they have not committed. Any thread.
+  static Bytes finish_left_parts(FileSettings settings, const std::vector<SinkLane>& lanes = {});
 
   void send(SinkPlace place, const SinkRecord& record) override;
   bool wants_samples(LaneId lane) const override;

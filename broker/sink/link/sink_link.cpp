@@ -88,6 +88,15 @@ bool SinkLink::stop() {
   return has_ended;
 }
 
+std::optional<std::vector<SinkLane>> SinkLink::lanes_at_rest() const {
+  const SinkCore& core = driver_.core();
+  if (!core.is_at_rest() || core.lag().lanes == 0) return std::nullopt;
+  std::vector<SinkLane> lanes;
+  for (const auto& [lane, feed] : core.feeds())
+    lanes.push_back({.lane = lane, .next = feed.to_commit(), .rewind = feed.rewind()});
+  return lanes;
+}
+
 void SinkLink::wake() {
   if (shared_.is_awake.exchange(true)) return;
   asio::post(context_, [this] {

@@ -46,6 +46,9 @@ class SinkLink final : private SinkLoop {
   // Reads nothing more; what is under way has a second to arrive and to be committed.
   void begin_stop();
   bool stop();  // False: its target hangs, and its thread goes on using the host and this.
+  // Returns the committed offsets, or nothing unless the sink has come to rest and knows its lanes.
+  // REQUIRES: stop() has returned true.
+  std::optional<std::vector<SinkLane>> lanes_at_rest() const;
 
  private:
   // ---- SinkLoop ----

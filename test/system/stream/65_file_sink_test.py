@@ -13,6 +13,7 @@ import duckdb
 import pytest
 
 import bounds
+from kafka_checks import await_drained
 from narud_server import wait_until
 
 SECTIONS = """
@@ -193,7 +194,7 @@ def test_another_format_begins_another_file(start_broker, join, directory, uniqu
     wait_until(lambda: broker.get("/v1/sinks")["sinks"][0]["lag"] == 0, what="all in a file")
     for more, numbers in (("format csv\nrotate_after 1h", range(20, 40)),
                           ("format csv\ncolumns n\nrotate_after 1s", range(40, 60))):
-        assert broker.terminate() == 0
+        broker.kill9()
         broker.sections = sections(directory, more)
         broker.start()
         send(join(broker), "a", numbers)
@@ -248,7 +249,7 @@ def test_a_directory_that_hangs_is_told_and_does_not_keep_narud(start_broker, jo
     broker = start_broker("", sections(directory, "rotate_after 1h"))
     send(join(broker, client_id=unique("car")), "a", range(3))
     (part,) = wait_until(lambda: list(directory.rglob(".archive*.part")), what="a file")
-    assert broker.terminate() == 0
+    broker.kill9()
     part.unlink()
     os.mkfifo(part)  # Whoever opens it waits for the other side.
     broker.start()
@@ -257,6 +258,18 @@ def test_a_directory_that_hangs_is_told_and_does_not_keep_narud(start_broker, jo
     began = time.monotonic()
     assert broker.terminate() == 0
     bounds.below(time.monotonic() - began, 10, "seconds to shut down")
+
+
+def test_a_stop_leaves_no_hidden_file(start_broker, join, directory):
+    """The next start may have another name for the sink, or none."""
+    broker = start_broker("", sections(directory, "rotate_after 1h"))
+    for numbers in range(3), range(3, 5):
+        send(join(broker), "a", numbers)
+        await_drained(broker)
+        assert broker.terminate() == 0
+        assert not list(directory.rglob(".*"))
+        assert sum(unpacked(path).count(b"\n") for path in finished(directory)) == numbers.stop
+        broker.start()
 
 
 @pytest.mark.parametrize("harm", [os.unlink, lambda path: os.truncate(path, 10)])
