@@ -7,6 +7,7 @@
 
 #include <boost/algorithm/hex.hpp>
 
+#include "broker/sink/field_types.hpp"
 #include "broker/sink/record_json.hpp"
 #include "broker/sink/series/point_layout.hpp"
 #include "broker/sink/series/shared_series.hpp"
@@ -79,6 +80,28 @@ BytesView take_points(BytesView& points, std::uint64_t request_bytes) {
   return taken;
 }
 
+// Records that arrive in one millisecond, such as a device's backlog, would overwrite each other.
+// ReceiptTimes gives each of them the next free millisecond of its series.
+class ReceiptTimes {
+ public:
+  std::uint64_t assign(const SeriesPoint& point, BytesView key, std::uint64_t received_at) {
+    constexpr std::size_t series_max = 100'000;
+    std::uint64_t series = field_id(field_id(0, key), point.name);
+    for (const auto& [name, value] : point.tags) series = field_id(field_id(series, name), value);
+    if (used_.size() >= series_max && !used_.contains(series)) used_.clear();
+    Span& span = used_[series];
+    if (received_at >= span.first && received_at <= span.last) return ++span.last;
+    span = {received_at, received_at};
+    return received_at;
+  }
+
+ private:
+  struct Span {
+    std::uint64_t first = 0, last = 0;
+  };
+  boost::unordered_flat_map<std::uint64_t, Span> used_;  // By the hash of a key and its series.
+};
+
 class OpenTsdb final : public SinkService {
  public:
   // Without `sync`, OpenTSDB answers before it has stored the points.
@@ -102,8 +125,10 @@ class OpenTsdb final : public SinkService {
       return field.second.kind != JsonSpan::Kind::number &&
              field.second.kind != JsonSpan::Kind::boolean;
     });
-    const std::uint64_t millis = point.time_ns ? (*point.time_ns + 500'000) / 1'000'000
-                                               : record.message->view().stamp.received_at;
+    const std::uint64_t millis =
+        point.time_ns
+            ? (*point.time_ns + 500'000) / 1'000'000
+            : receipt_times_.assign(point, record.key, record.message->view().stamp.received_at);
     shared_series_.separate(point, record.key, millis);
     const Bytes end = data_point_end(point, millis);
     BytesView separator;
@@ -141,7 +166,9 @@ class OpenTsdb final : public SinkService {
   const HttpUrl url_;
   const PointLayout layout_;
   const BatchLimits limits_;
-  mutable SharedSeries shared_series_;  // Only encode() uses it.
+  // Only encode() uses these.
+  mutable ReceiptTimes receipt_times_;
+  mutable SharedSeries shared_series_;
 };
 
 }  // namespace

@@ -134,7 +134,7 @@ def test_one_device_does_not_set_the_type_in_a_new_shard(
     destination, start_broker, join, usual, odd, restarts
 ):
     database = destination("influxdb")
-    broker = start_broker("", database.sections("time ${at}"))
+    broker = start_broker("", database.sections("time ${at}\nrefused_record always_dead_letter"))
     report(broker, join, FLEET, **{"a b": usual})
     if restarts:
         broker.kill9()
@@ -357,6 +357,16 @@ def test_opentsdb_tells_its_own_faults_from_a_points(scripted, start_broker, joi
     await_drained(broker)
     assert stored == [0, 1, 3]
     assert [letter["payload"] for letter in dead_letters(broker, 1)] == [{"n": 2}]
+
+
+def test_opentsdb_keeps_the_records_of_one_millisecond(scripted, start_broker, join):
+    server = scripted()
+    stream = STREAM + "split samples\n"
+    broker = start_broker("", sections("opentsdb", f"url {server.url}", stream))
+    publish_all(join(broker), [{"samples": [{"n": n} for n in range(50)]}] * 2)
+    await_drained(broker)
+    times = [point["timestamp"] for request in server.requests for point in request.json()]
+    assert len(times) == 100 and times == sorted(set(times))
 
 
 def test_opentsdb_gets_a_wide_record_in_small_requests(scripted, start_broker, join):
