@@ -50,7 +50,7 @@ std::vector<OptionRow<SinkConfig>> file_options() {
 std::vector<OptionRow<SinkConfig>> delivery_options(const ServiceKind& kind) {
   using S = SinkConfig;
   std::vector<OptionRow<S>> rows = {
-    option<&S::refused_record>({.key = "refused_record", .type = word, .default_text = "dead_letter", .words = "dead_letter stall always_dead_letter", .help = "Action when a record is rejected: store it as a dead letter with the reason, or stall until it is accepted. dead_letter also stalls while nearly all keys are rejected; always_dead_letter does not."}),
+    option<&S::refused_record>({.key = "refused_record", .type = word, .default_text = "dead_letter", .words = "dead_letter stall always_dead_letter", .help = "Action when a record is rejected: store it as a dead letter with the reason, or stall until it is accepted. dead_letter also stalls until a newer record is accepted; always_dead_letter does not."}),
     option<&S::in_flight_records>({.key = "in_flight_records", .type = integer, .default_text = kind.in_flight_records, .min = 1, .max = 10'000'000, .unit = "records", .help = "Maximum records read but not yet committed."}),
     bytes_row,
   };
@@ -66,7 +66,7 @@ std::vector<OptionRow<SinkConfig>> kafka_options() {
     option<&S::headers>({.key = "header", .repeats = true, .help = "Additional Kafka header: a name and a template as for topic, such as 'vehicle ${device_no}'. The header is omitted if a field is missing or the value exceeds 512 bytes."}),
     option<&S::compression>({.key = "compression", .type = word, .default_text = "lz4", .words = compression_words, .help = "Compression of record batches."}),
     option<&S::max_record_size>({.key = "max_record_size", .type = bytes, .default_text = "1000000", .min = 1000, .max = 1'000'000'000, .help = "Maximum size of a record or batch; match the topics' max.message.bytes."}),
-    option<&S::refused_record>({.key = "refused_record", .type = word, .default_text = "dead_letter", .words = "dead_letter stall always_dead_letter", .help = "Action when Kafka rejects a record, for example as too large: store it as a dead letter with the reason, or stall until Kafka accepts it. dead_letter also stalls while nearly all keys are rejected; always_dead_letter does not."}),
+    option<&S::refused_record>({.key = "refused_record", .type = word, .default_text = "dead_letter", .words = "dead_letter stall always_dead_letter", .help = "Action when Kafka rejects a record, for example as too large: store it as a dead letter with the reason, or stall until Kafka accepts it. dead_letter also stalls until a newer record is accepted; always_dead_letter does not."}),
     option<&S::missing_topic>({.key = "missing_topic", .type = word, .default_text = "stall", .words = "dead_letter stall", .help = "Action when the Kafka topic does not exist or access to it is denied: store the record as a dead letter, or stall."}),
     option<&S::in_flight_records>({.key = "in_flight_records", .type = integer, .default_text = "10000", .min = 1, .max = 1'000'000, .unit = "records", .help = "Maximum records sent but not yet committed. At most this many are duplicated after a crash."}),
     bytes_row,

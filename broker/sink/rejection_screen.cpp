@@ -2,114 +2,113 @@
 #include "broker/sink/rejection_screen.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 namespace naru::broker {
 
-void RejectionScreen::hold(SinkRejection rejection, const SinkParcel& parcel, Instant now) {
-  if (held_.records.empty()) held_.since = now;
-  held_.lanes.set(rejection.place.lane);
-  const SinkRejection& held = held_.records.emplace_back(std::move(rejection));
-  if (held.refusal != Refusal::unfit) return;
-
-  constexpr Seconds odd_keys_lifetime{600};
-  if (now >= forget_odd_keys_at_ || odd_keys_.size() >= keys_max) odd_keys_.clear();
-  forget_odd_keys_at_ = now + odd_keys_lifetime;
-  const std::uint64_t key = parcel.key_hash;
-  if (parcel.received_at <= excused_until_ && excused_keys_.contains(key)) odd_keys_[key] = false;
-  const auto odd = odd_keys_.find(key);
-  const bool is_new = odd == odd_keys_.end();
-  if (!is_new && !odd->second) return;  // It has only bad records, whatever the target's state.
-
-  if (is_new) held_.new_keys.insert(key);
-  const bool is_first =
-      evidence_.rejected_keys.size() < keys_max && evidence_.rejected_keys.insert(key).second;
-  if (is_first && is_new) ++evidence_.new_keys;
-  ++evidence_.rejected_records;
-  evidence_.oldest_rejected = std::min(evidence_.oldest_rejected, parcel.received_at);
-  evidence_.reason = held.text;
+void RejectionScreen::hold(SinkRejection rejection, WallMillis received_at, Instant now,
+                           std::deque<SinkRejection>& burials) {
+  const SinkPlace place = rejection.place;
+  if (held_.empty()) waits_since_ = now;
+  rejected_at_ = now;
+  const bool is_bad = rejection.refusal != Refusal::unfit ||
+                      last_accepted_.at(place.lane) == place.offset ||
+                      resent_.erase({place.lane, place.offset}) != 0;
+  if (!is_bad) reason_ = rejection.text;
+  held_[place.lane].push_back({std::move(rejection), received_at, now, is_bad});
+  release_bad(place.lane, burials);
 }
 
-void RejectionScreen::on_accepted(const SinkParcel& parcel) {
-  if (const auto odd = odd_keys_.find(parcel.key_hash); odd != odd_keys_.end()) odd->second = true;
-  if (parcel.received_at < evidence_.oldest_rejected) return;
-  if (evidence_.accepted_keys.size() < keys_max) evidence_.accepted_keys.insert(parcel.key_hash);
-  ++evidence_.accepted_records;
-  evidence_.newest_accepted = std::max(evidence_.newest_accepted, parcel.received_at);
-  if (!is_active() && target_works()) evidence_ = {};
-}
-
-bool RejectionScreen::target_works() const {
-  // Every lane has had its turn without a rejection, so the rejected records have expired or moved.
-  if (held_.records.empty() && evidence_.accepted_records > std::uint64_t{2} * cluster::lane_count)
-    return true;
-  return evidence_.accepted_keys.size() * rejected_per_accepted > evidence_.rejected_keys.size();
-}
-
-bool RejectionScreen::rejects_many_keys() const {
-  return evidence_.new_keys >= many_keys || (evidence_.rejected_keys.size() >= many_keys &&
-                                             evidence_.rejected_records > mixed_records_max);
-}
-
-RejectionScreen::Verdict RejectionScreen::decide(OtherLanes others, Instant now) {
-  if (!is_active()) return Verdict::wait;
-  const Verdict verdict =
-      is_probing() ? decide_while_probing(others, now) : decide_while_sending(others, now);
-  if (verdict == Verdict::bury) remember_odd_keys();
-  if (verdict == Verdict::stall) {
-    phase_ = Phase::stalled;
-    evidence_.accepted_records = 0;
+void RejectionScreen::on_accepted(SinkPlace place, WallMillis received_at, Instant now,
+                                  std::deque<SinkRejection>& burials) {
+  last_accepted_.at(place.lane) = place.offset;
+  if (!stall_) waits_since_ = now;
+  if (stall_ && received_at >= stall_->oldest_rejected) wants_resend_ = true;
+  for (auto next = held_.begin(); next != held_.end();) {
+    auto& [lane, records] = *next++;  // release_bad() can erase the entry.
+    for (Held& each : records) {
+      const bool is_passed = lane == place.lane && each.rejection.place.offset <= place.offset;
+      if (each.is_bad) continue;
+      if (!is_passed && received_at < each.received_at) break;
+      const bool is_fresh = !stall_ && now < each.rejected_at + fresh_for;
+      each.is_bad = is_passed || is_fresh;
+      each.is_outdone = !each.is_bad;
+      wants_resend_ = wants_resend_ || each.is_outdone || is_stalled();
+    }
+    release_bad(lane, burials);
   }
-  return verdict;
 }
 
-RejectionScreen::Verdict RejectionScreen::decide_while_sending(OtherLanes others, Instant now) {
-  if (target_works()) {
-    evidence_ = {};
-    return Verdict::bury;
+void RejectionScreen::release_bad(LaneId lane, std::deque<SinkRejection>& burials) {
+  std::deque<Held>& records = held_.at(lane);
+  for (; !records.empty() && records.front().is_bad; records.pop_front())
+    burials.push_back(std::move(records.front().rejection));
+  if (records.empty()) held_.erase(lane);
+  if (!is_active()) wants_resend_ = false;
+}
+
+RejectionScreen::Verdict RejectionScreen::decide(bool has_in_flight, bool has_unread, Instant now) {
+  if (wants_resend_) return has_in_flight ? Verdict::wait : begin_resend();
+  if (!stall_) {
+    // A slow response is awaited, but not the rejection of everything that is in flight.
+    const Instant limit = waits_since_ + fresh_for;
+    const bool is_over = has_in_flight ? rejected_at_ >= limit : now >= limit;
+    return is_over && !held_.empty() ? begin_stall() : Verdict::wait;
   }
-  if (held_.new_keys.empty() && !rejects_many_keys()) return Verdict::bury;
-  if (now < held_.since + hold_min) return Verdict::wait;
-  if (rejects_many_keys()) return Verdict::stall;
-  if (others.have_unread && others.are_starved && !others.have_in_flight) {
-    phase_ = Phase::probing;
-    return Verdict::resend;
+  const bool is_over = !has_in_flight && !has_unread;
+  // Without a held record, the rejected ones have expired or moved to another node.
+  if (held_.empty()) return is_over ? begin_resend() : Verdict::wait;
+  return is_over || now >= waits_since_ + attempt_max ? begin_stall() : Verdict::wait;
+}
+
+RejectionScreen::Verdict RejectionScreen::begin_resend() {
+  stall_.reset();
+  wants_resend_ = false;
+  resent_.clear();
+  for (const auto& [lane, records] : held_) {
+    for (const Held& each : records) {
+      if (each.is_outdone || each.is_bad) resent_.emplace(lane, each.rejection.place.offset);
+    }
   }
-  const bool expects_more = others.have_in_flight || others.have_unread;
-  return expects_more && now < held_.since + hold_max ? Verdict::wait : Verdict::bury;
+  return held_.empty() ? Verdict::wait : Verdict::resend;
 }
 
-RejectionScreen::Verdict RejectionScreen::decide_while_probing(OtherLanes others, Instant now) {
-  const bool is_holding = !held_.records.empty();
-  const bool works = target_works();
-  const bool is_overdue = is_holding && now >= held_.since + hold_max;
-  const bool will_read = !works && others.have_unread && !others.are_starved;
-  if ((others.have_in_flight || will_read) && !is_overdue) return Verdict::wait;
-  if (works || !is_holding) {
-    excused_keys_ = held_.new_keys;
-    excused_until_ = evidence_.newest_accepted;
-    evidence_ = {};
-  } else if (rejects_many_keys()) {
-    return Verdict::stall;
-  }
-  const bool was_stalled = std::exchange(phase_, Phase::sending) == Phase::stalled;
-  return was_stalled && is_holding ? Verdict::resend : Verdict::bury;
+RejectionScreen::Verdict RejectionScreen::begin_stall() {
+  stall_ = Stall{UINT64_MAX, stall_ ? stall_->attempts + 1 : 1};
+  for (const auto& [lane, records] : held_)
+    stall_->oldest_rejected = std::min(stall_->oldest_rejected, records.front().received_at);
+  resent_.clear();
+  return Verdict::stall;
 }
 
-void RejectionScreen::remember_odd_keys() {
-  for (const std::uint64_t key : held_.new_keys) odd_keys_.try_emplace(key, false);
+void RejectionScreen::on_target_dropped() {
+  held_.clear();
+  last_accepted_ = {};
+  wants_resend_ = wants_resend_ && is_stalled();
 }
-
-std::vector<SinkRejection> RejectionScreen::release() { return std::exchange(held_, {}).records; }
 
 Instant RejectionScreen::deadline(Instant now) const {
-  if (held_.records.empty()) return Instant::never();
-  return held_.since + (now < held_.since + hold_min ? hold_min : hold_max);
+  const Instant limit = waits_since_ + (stall_ ? attempt_max : fresh_for);
+  return held_.empty() || now >= limit ? Instant::never() : limit;
+}
+
+bool RejectionScreen::allows_reading(LaneId lane, Instant now) const {
+  const auto held = held_.find(lane);
+  if (wants_resend_ || held == held_.end()) return !wants_resend_;
+  return !stall_ && now < held->second.front().rejected_at + fresh_for;
+}
+
+// The depths are 4, 8, 4, 16, 4, 8, 4, 32, and so on. So a long run of bad records is passed in the
+// end, while a broken target gets few records on average.
+std::uint64_t RejectionScreen::probe_depth() const {
+  constexpr int doublings_max = 10;
+  if (!stall_ || wants_resend_) return 0;
+  return std::uint64_t{4} << std::min(std::countr_zero(stall_->attempts), doublings_max);
 }
 
 Bytes RejectionScreen::stall_reason() const {
-  return "the target rejects nearly all records, of at least " +
-         std::to_string(evidence_.rejected_keys.size()) + " keys: " + evidence_.reason +
+  return "the target rejects records and has accepted no newer one: " + reason_ +
          "; repair the target, or set 'refused_record always_dead_letter' if the records are bad";
 }
 

@@ -2,23 +2,25 @@
 //
 // RejectionScreen decides whether rejected records or their target are at fault. A table without
 // the current partition answers each record exactly as it would answer a bad one. So the screen
-// holds a rejected record until the target accepts one that is at least as new. Older records prove
-// nothing, because a fault can concern a range of time.
+// holds a rejected record until the target has accepted one that is at least as new. Older records
+// prove nothing, because a fault can concern a range of time.
 //
-//   sending --many keys are rejected, and few accepted--> stalled
-//   sending --held records leave no capacity to try other keys--> probing
-//   probing, stalled --enough keys are accepted--> sending
+// The target may have been repaired in between. So a rejection that is no longer fresh does not
+// count, and its record is sent once more. That is impossible once the target has a later record of
+// the same lane, because a key's order must not turn round.
 //
-// While probing or stalled, a lane sends one record at a time and stops at a rejected one. So each
-// attempt costs the target at most one rejected record per lane, and keeps the order of each key.
+// If the target accepts nothing for `fresh_for`, the sink stalls. Each attempt then sends one
+// record of each lane at a time, and a lane stops at a rejected one. Only the probed lane goes on,
+// to find a good record after bad ones. It goes last, so that a repair seldom falls between its
+// rejections and its first accepted record.
 //
-// No IO. Lives on the sink's thread. Owned by SinkCore. Bounded by SinkSettings and keys_max.
+// No IO. Lives on the sink's thread. Owned by SinkCore. Bounded by SinkSettings and probe_depth().
 #pragma once
 
-#include <bitset>
+#include <array>
+#include <deque>
 #include <map>
 #include <set>
-#include <vector>
 
 #include "broker/sink/sink_values.hpp"
 #include "storage/base/bytes.hpp"
@@ -34,74 +36,65 @@ struct SinkRejection {
 
 class RejectionScreen {
  public:
-  static constexpr std::size_t many_keys = 5;
-  // The target works if it accepts more than one key for this many that it rejects.
-  static constexpr std::size_t rejected_per_accepted = 10;
-  // Keys that are known to mix good and bad records count after this many rejections in a row.
-  static constexpr std::uint64_t mixed_records_max = 100;
-  // How long a record is held while no other lane has records, and at most.
-  static constexpr Seconds hold_min{2}, hold_max{30};
+  static constexpr Seconds fresh_for{2};
+  // An attempt ends after this time, even if other lanes still have older records to send.
+  static constexpr Seconds attempt_max{30};
 
   enum class Verdict : std::uint8_t {
     wait,
-    bury,    // The held records become dead letters.
-    resend,  // They are sent again now.
+    resend,  // The held records are sent again now.
     stall,   // They are sent again after a back-off.
   };
-  // The lanes that have no held record.
-  struct OtherLanes {
-    bool have_in_flight = false, have_unread = false;
-    bool are_starved = false;  // Set if there is no capacity to read, and no commit will free any.
-  };
 
+  // Both append the records that become dead letters to `burials`, in the order of each lane.
   // Only Refusal::unfit counts against the target. Other records are held to keep their order.
-  void hold(SinkRejection rejection, const SinkParcel& parcel, Instant now);
-  void on_accepted(const SinkParcel& parcel);
-  // The caller must call release() after every verdict but `wait`.
-  Verdict decide(OtherLanes others, Instant now);
-  std::vector<SinkRejection> release();
+  void hold(SinkRejection rejection, WallMillis received_at, Instant now,
+            std::deque<SinkRejection>& burials);
+  void on_accepted(SinkPlace place, WallMillis received_at, Instant now,
+                   std::deque<SinkRejection>& burials);
+  // The caller must drop its target after every verdict but `wait`.
+  Verdict decide(bool has_in_flight, bool has_unread, Instant now);
+  void on_target_dropped();
   Instant deadline(Instant now) const;  // When time alone can change the verdict.
 
-  bool is_active() const { return is_probing() || !held_.records.empty(); }
-  bool is_probing() const { return phase_ != Phase::sending; }
-  bool is_stalled() const { return phase_ == Phase::stalled; }
-  bool holds(LaneId lane) const { return held_.lanes.test(lane); }
-  // Returns true if the verdict depends on records that are not sent yet.
-  bool wants_records() const { return is_active() && !target_works(); }
+  bool is_active() const { return is_stalled() || !held_.empty(); }
+  bool is_stalled() const { return stall_.has_value(); }
+  bool holds(LaneId lane) const { return held_.contains(lane); }
+  // Returns false if the lane must not be read, unless it is the probed one.
+  bool allows_reading(LaneId lane, Instant now) const;
+  // Returns how many records of the probed lane this attempt may send.
+  std::uint64_t probe_depth() const;
   Bytes stall_reason() const;
 
  private:
-  static constexpr std::size_t keys_max = 4096;
-  enum class Phase : std::uint8_t { sending, probing, stalled };
-
-  bool target_works() const;
-  bool rejects_many_keys() const;
-  Verdict decide_while_sending(OtherLanes others, Instant now);
-  Verdict decide_while_probing(OtherLanes others, Instant now);
-  void remember_odd_keys();
-
-  Phase phase_ = Phase::sending;
   struct Held {
-    std::vector<SinkRejection> records;
-    std::bitset<cluster::lane_count> lanes;
-    std::set<std::uint64_t> new_keys;  // Neither odd nor excused.
-    Instant since{};
-  } held_;
-  // What has happened since the first rejection. Cleared when the target is found to work.
-  struct Evidence {
-    std::set<std::uint64_t> rejected_keys, accepted_keys;
-    std::size_t new_keys = 0;  // Of rejected_keys, those that were not odd before.
-    std::uint64_t rejected_records = 0, accepted_records = 0;
-    WallMillis oldest_rejected = UINT64_MAX, newest_accepted = 0;
-    Bytes reason;
-  } evidence_;
-  // Keys with recent dead letters. The value is set once the key has had a record accepted, too.
-  std::map<std::uint64_t, bool> odd_keys_;
-  Instant forget_odd_keys_at_{};
-  // Keys that were still rejected when the last stall ended. The target may have been repaired just
-  // after that, so they are sent again. Their records up to this time cause no second stall.
-  std::set<std::uint64_t> excused_keys_;
-  WallMillis excused_until_ = 0;
+    SinkRejection rejection;
+    WallMillis received_at = 0;
+    Instant rejected_at{};
+    bool is_bad = false;      // Set if it waits only for the earlier records of its lane.
+    bool is_outdone = false;  // Set when a newer record is accepted, but too late to count.
+  };
+  struct Stall {
+    WallMillis oldest_rejected = 0;  // In the latest attempt.
+    std::uint64_t attempts = 1;
+  };
+
+  void release_bad(LaneId lane, std::deque<SinkRejection>& burials);
+  Verdict begin_resend();
+  Verdict begin_stall();
+
+  std::map<LaneId, std::deque<Held>> held_;  // No entry is empty.
+  std::optional<Stall> stall_;
+  // By lane, the offset that the present target has accepted last, or a part of it.
+  std::array<std::uint64_t, cluster::lane_count> last_accepted_{};
+  // Lanes and offsets of the outdone records that are sent again. A second rejection is final.
+  std::set<std::pair<LaneId, std::uint64_t>> resent_;
+  // Set when the target is shown to work, but held records need another try. Reading stops, and
+  // the verdict follows when nothing is in flight.
+  bool wants_resend_ = false;
+  Instant waits_since_{};  // The first rejection, or outside a stall the latest acceptance.
+  Instant rejected_at_{};
+  Bytes reason_;
 };
 
 }  // namespace naru::broker

@@ -21,6 +21,10 @@ void pass_to(SinkFeed& feed, std::uint64_t held) {
   if (held <= feed.end()) feed.pass_to(held);
 }
 
+bool awaits_response(const SuspectLanes::Feeds& feeds) {
+  return std::ranges::any_of(feeds, [](const auto& feed) { return feed.second.awaits_response(); });
+}
+
 }  // namespace
 
 // ---- state -------------------------------------------------------------------------------------
@@ -73,7 +77,8 @@ void SinkCore::moved(Instant now) {
 void SinkCore::drop_target() {
   for (auto& [lane, feed] : feeds_) feed.go_back();
   burials_.clear();
-  screen_.release();
+  screen_.on_target_dropped();
+  attempt_ = {};
   closing_ = closing_ || open_;
   open_ = ready_ = false;
 }
@@ -245,8 +250,9 @@ SinkLag SinkCore::lag() const {
 
 // ---- records -----------------------------------------------------------------------------------
 
+// Rejected records can use up the capacity, and only a further record can release them.
 bool SinkCore::has_room() const {
-  return load_.parts == 0 ||
+  return load_.parts == 0 || attempt_.is_idle ||
          (load_.parts < settings_.records_max && load_.bytes < settings_.bytes_max);
 }
 
@@ -254,7 +260,7 @@ bool SinkCore::has_room() const {
 // handles slowly leaves a quarter of the capacity to the other lanes.
 bool SinkCore::has_room(const SinkFeed& feed) const {
   if (!has_room()) return false;
-  if (feeds_.size() == 1 || feed.parts() == 0) return true;
+  if (feeds_.size() == 1 || feed.parts() == 0 || attempt_.is_idle) return true;
   return feed.parts() / 3 < settings_.records_max - load_.parts &&
          feed.bytes() / 3 < settings_.bytes_max - load_.bytes;
 }
@@ -291,9 +297,15 @@ void SinkCore::on_delivered(SinkPlace place, Instant now) {
   if (feed == feeds_.end() || !feed->second.is_under_way(place.offset)) return;
   const SinkParcel parcel = feed->second.parcel_at(place.offset);
   if (!feed->second.arrive(place.offset)) return;
-  screen_.on_accepted(parcel);
+  screen_.on_accepted(place, parcel.received_at, now, burials_);
   ++counters_.delivered;
   moved(now);
+}
+
+void SinkCore::on_tried(SinkPlace place, Instant now) {
+  const auto feed = feeds_.find(place.lane);
+  if (feed == feeds_.end() || !feed->second.is_under_way(place.offset)) return;
+  screen_.on_accepted(place, feed->second.parcel_at(place.offset).received_at, now, burials_);
 }
 
 void SinkCore::on_refused(SinkPlace place, Refusal refusal, BytesView why, Instant now) {
@@ -307,11 +319,12 @@ void SinkCore::on_refused(SinkPlace place, Refusal refusal, BytesView why, Insta
       // Other targets find a bad record without the help of single records.
       const bool spoils_batches =
           refusal == Refusal::together || (refusal == Refusal::unfit && settings_.is_atomic);
-      if (spoils_batches && !screen_.is_probing()) suspects_.on_dead_letter(place.lane, now);
+      if (spoils_batches && !screen_.is_stalled()) suspects_.on_dead_letter(place.lane, now);
       Bury bury{place, refusal == Refusal::together ? Refusal::unfit : refusal, Bytes{why}};
       if ((settings_.screens_rejections && bury.refusal == Refusal::unfit) ||
           screen_.holds(place.lane)) {
-        screen_.hold(std::move(bury), feed->second.parcel_at(place.offset), now);
+        screen_.hold(std::move(bury), feed->second.parcel_at(place.offset).received_at, now,
+                     burials_);
         moved_at_ = now;
       } else {
         burials_.push_back(std::move(bury));
@@ -375,29 +388,43 @@ std::optional<SinkCore::Action> SinkCore::next(Instant now) {
   return state_ == State::paused || suspects_.is_draining() ? std::nullopt : next_of_target(now);
 }
 
-RejectionScreen::OtherLanes SinkCore::other_lanes() const {
-  RejectionScreen::OtherLanes others{.are_starved = !has_room() && !committing_};
+bool SinkCore::has_unread(LaneId lane, const SinkFeed& feed) const {
+  if (lanes_.unclaimed.test(lane) || suspects_.must_wait(lane, feed)) return false;
+  // A gap is crossed only after a commit, which a held record prevents.
+  return screen_.holds(lane) ? feed.has_more() : feed.next() < feed.end();
+}
+
+// At random, so that a lane with nothing but bad records does not starve the others.
+void SinkCore::choose_probed_lane() {
+  std::uint64_t candidates = 0;
   for (const auto& [lane, feed] : feeds_) {
-    if (feed.wants_commit()) others.are_starved = false;
-    if (screen_.holds(lane)) continue;
-    if (feed.next() != feed.done()) others.have_in_flight = true;
-    if (feed.next() < feed.end()) others.have_unread = true;
+    if (feed.behind() > 1 && has_unread(lane, feed) && rng_.below(++candidates) == 0)
+      attempt_.probed_lane = lane;
   }
-  return others;
 }
 
 void SinkCore::screen_rejections(Instant now) {
+  attempt_.is_idle = attempt_.is_probes_turn = false;
   if (!screen_.is_active() || !ready_) return;
+  if (screen_.is_stalled() && load_.under_way == 0 && !attempt_.probed_lane) choose_probed_lane();
+  const bool has_in_flight = awaits_response(feeds_) || !burials_.empty();
+  bool others_have_unread = false, can_probe = false;
+  for (const auto& [lane, feed] : feeds_) {
+    if (!has_unread(lane, feed)) continue;
+    if (lane == attempt_.probed_lane) {
+      can_probe = feed.next() - feed.done() < screen_.probe_depth();
+    } else if (!screen_.holds(lane)) {
+      others_have_unread = true;
+    }
+  }
   using enum RejectionScreen::Verdict;
-  const RejectionScreen::OtherLanes others = other_lanes();
-  switch (screen_.decide(others, now)) {
+  switch (screen_.decide(has_in_flight, others_have_unread || can_probe, now)) {
     case wait:
+      attempt_.is_idle = screen_.is_stalled() && !has_in_flight;
+      attempt_.is_probes_turn = attempt_.is_idle && can_probe && !others_have_unread;
       // A paused sink reads no record that could settle the verdict.
-      if (state_ == State::paused && !others.have_in_flight) drop_target();
+      if (state_ == State::paused && !has_in_flight) drop_target();
       wait_until(screen_.deadline(now));
-      break;
-    case bury:
-      for (Bury& each : screen_.release()) burials_.push_back(std::move(each));
       break;
     case resend: drop_target(); break;
     case stall: fail(screen_.stall_reason(), now); break;
@@ -452,7 +479,7 @@ std::optional<SinkCore::Action> SinkCore::next_of_target(Instant now) {
     return Open{batches_};
   }
   if (!ready_ || !has_room()) return std::nullopt;
-  return next_read();
+  return next_read(now);
 }
 
 // The next refusal concerns half as many.
@@ -463,29 +490,34 @@ void SinkCore::choose_batches() {
 }
 
 void SinkCore::end_turn_if_due(Instant now) {
-  if (screen_.is_active()) return;
-  const Instant end = suspects_.turn_ends_at(feeds_);
+  if (screen_.is_stalled()) return;
+  Instant end = suspects_.turn_ends_at(feeds_);
+  if (end == Instant::never()) return;
+  // Held records get some time for their verdict. Otherwise they are sent again in a later turn.
+  if (screen_.is_active()) end = end + SuspectLanes::single_turn;
   if (now < end) return wait_until(end);
-  if (load_.under_way != 0) return suspects_.begin_draining();
+  if (awaits_response(feeds_) || !burials_.empty()) return suspects_.begin_draining();
   suspects_.pass_turn();
 }
 
-std::uint64_t SinkCore::read_end(LaneId lane, const SinkFeed& feed) const {
+std::uint64_t SinkCore::read_end(LaneId lane, const SinkFeed& feed, Instant now) const {
   if (!feed.has_more() || lanes_.unclaimed.test(lane) || !has_room(feed)) return 0;
+  const bool is_probed = screen_.is_stalled() && lane == attempt_.probed_lane;
+  if (!(is_probed ? attempt_.is_probes_turn : screen_.allows_reading(lane, now))) return 0;
   if (!batches_.single) return suspects_.contains(lane) ? 0 : feed.end();
   if (suspects_.must_wait(lane, feed)) return 0;
   // The screen needs a record of each lane, to learn whether the target accepts any.
-  if (screen_.is_active()) return screen_.wants_records() ? feed.done() + 1 : 0;
+  if (screen_.is_active()) return feed.awaits_response() ? 0 : feed.next() + 1;
   if (!suspects_.contains(lane)) return 0;
   return settings_.is_atomic ? suspects_.transaction_end(lane, feed) : feed.done() + 1;
 }
 
 // The lanes take turns.
-std::optional<SinkCore::Action> SinkCore::next_read() {
+std::optional<SinkCore::Action> SinkCore::next_read(Instant now) {
   auto feed = feeds_.upper_bound(lanes_.last_read);
   for (std::size_t looked = 0; looked < feeds_.size(); ++looked, ++feed) {
     if (feed == feeds_.end()) feed = feeds_.begin();
-    const std::uint64_t end = read_end(feed->first, feed->second);
+    const std::uint64_t end = read_end(feed->first, feed->second, now);
     if (end <= feed->second.next()) continue;
     lanes_.last_read = feed->first;
     return Read{feed->first, feed->second.next(), end};

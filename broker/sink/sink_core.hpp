@@ -77,6 +77,8 @@ class SinkCore {
   void on_read(const Read& read, bool to_its_end);
   // Of one part of a record.
   void on_delivered(SinkPlace place, Instant now);
+  // The target would accept the record, but has not stored it yet.
+  void on_tried(SinkPlace place, Instant now);
   void on_refused(SinkPlace place, Refusal refusal, BytesView why, Instant now);
   void on_buried(SinkPlace place, bool ok, Instant now);
   void on_committed(const std::vector<SinkPlace>& offsets, bool ok, Instant now);
@@ -115,16 +117,17 @@ class SinkCore {
   bool has_room(const SinkFeed& feed) const;
   bool is_full() const;
   void stall_at(SinkPlace place, BytesView why, Instant now);
-  bool wants_single() const { return suspects_.have_turn() || screen_.is_probing(); }
-  RejectionScreen::OtherLanes other_lanes() const;
+  bool wants_single() const { return suspects_.have_turn() || screen_.is_stalled(); }
+  bool has_unread(LaneId lane, const SinkFeed& feed) const;
+  void choose_probed_lane();
   void screen_rejections(Instant now);
   void choose_batches();
   void end_turn_if_due(Instant now);
   std::optional<Action> next_burial();
   std::optional<Action> next_of_target(Instant now);
-  std::optional<Action> next_read();
+  std::optional<Action> next_read(Instant now);
   // Returns the offset up to which the lane may be read now.
-  std::uint64_t read_end(LaneId lane, const SinkFeed& feed) const;
+  std::uint64_t read_end(LaneId lane, const SinkFeed& feed, Instant now) const;
   std::optional<Action> next_commit(Instant now);
   void wait_until(Instant at) { deadline_ = std::min(deadline_, at); }
 
@@ -150,6 +153,11 @@ class SinkCore {
   };
   std::optional<ClaimWait> claim_wait_;  // Set while a lane that has had records is unclaimed.
   RejectionScreen screen_;
+  struct Attempt {  // Of a sink that the screen has stalled.
+    std::optional<LaneId> probed_lane;
+    bool is_idle = false;         // Set while no response is awaited.
+    bool is_probes_turn = false;  // Set if no other lane has a record to send either.
+  } attempt_;
   std::deque<Bury> burials_;
   SinkLoad load_;  // Of all feeds.
   SinkCounters counters_;

@@ -64,6 +64,7 @@ class SinkDriver final : private SinkTargetOwner {
   void on_target_trouble(BytesView why) override { core_.on_trouble(why); }
   void on_target_away() override { core_.on_away(host_.now()); }
   void on_target_collecting() override { core_.on_collecting(host_.now()); }
+  void on_tried(SinkPlace place) override { core_.on_tried(place, host_.now()); }
   void on_delivered(SinkPlace place) override { core_.on_delivered(place, host_.now()); }
   void on_refused(SinkPlace place, Refusal refusal, BytesView why) override {
     core_.on_refused(place, refusal, why, host_.now());

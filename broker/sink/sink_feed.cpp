@@ -101,6 +101,12 @@ std::vector<std::uint64_t> SinkFeed::pending() const {
   return offsets;
 }
 
+bool SinkFeed::awaits_response() const {
+  return std::any_of(rows_.rbegin(), rows_.rend(), [](const Row& row) {
+    return row.parts_left > (row.rejected.empty() || row.buried ? 0 : 1);
+  });
+}
+
 bool SinkFeed::arrive(std::uint64_t offset) {
   Row* const row = find(offset);
   if (row == nullptr || row->parts_left == 0) return false;

@@ -79,7 +79,6 @@ struct SinkParcel {
   std::uint32_t parts = 1;  // 0: nothing; it counts as delivered.
   std::uint32_t bytes = 0;
   WallMillis received_at = 0;
-  std::uint64_t key_hash = 0;
 };
 
 // Of all lanes together: what is in memory, or may come twice after a crash.
@@ -134,6 +133,8 @@ class SinkFeed {
   bool is_under_way(std::uint64_t offset) const { return find(offset) != nullptr; }
   // Returns the offsets, ascending, of the records that the target has not answered in full.
   std::vector<std::uint64_t> pending() const;
+  // Returns true if a response of the target is pending, or the storing of a dead letter.
+  bool awaits_response() const;
   // REQUIRES: is_under_way(offset).
   SinkParcel parcel_at(std::uint64_t offset) const {
     return rows_.at(static_cast<std::size_t>(offset - base_)).parcel;

@@ -52,7 +52,6 @@ SinkParcel parcel_of(const std::vector<SinkRecord>& records) {
     parcel.bytes += static_cast<std::uint32_t>(size);
     parcel.received_at = each.message->view().stamp.received_at;
   }
-  if (!records.empty()) parcel.key_hash = std::hash<Bytes>{}(records.front().key);
   return parcel;
 }
 

@@ -28,6 +28,8 @@ class SinkTargetOwner {
   // Each part of a record that was sent gets one of these.
   virtual void on_delivered(SinkPlace place) = 0;
   virtual void on_refused(SinkPlace place, Refusal refusal, BytesView why) = 0;
+  // A target that must not store a record after a rejected one has found that it would accept it.
+  virtual void on_tried(SinkPlace) {}
   virtual void on_told() = 0;  // That was all for now.
 };
 

@@ -22,7 +22,7 @@ struct SinkSettings {
   // The target takes what is sent together or nothing of it: there single records need not go one
   // by one.
   bool is_atomic = false;
-  // Set if the sink stalls while the target rejects nearly everything (rejection_screen.hpp).
+  // Set if the sink stalls until the target accepts a newer record (rejection_screen.hpp).
   bool screens_rejections = true;
   // Set if a target that keeps retrying is not replaced, because a new one forms other batches.
   bool keeps_requests = false;

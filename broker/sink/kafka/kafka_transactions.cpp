@@ -206,9 +206,25 @@ void KafkaTransactions::choose() {
   waiting_ = std::move(left);
 }
 
+// REQUIRES: choose() has found nothing, so each waiting record is after a refused one.
+void KafkaTransactions::choose_trial() {
+  std::map<LaneId, std::uint64_t> first;
+  for (Part& each : std::exchange(waiting_, {})) {
+    const SinkPlace place = each.place;
+    const bool is_first = first.try_emplace(place.lane, place.offset).first->second == place.offset;
+    (is_first && !each.is_tried && !each.refusal ? sent_ : waiting_).push_back(std::move(each));
+  }
+}
+
 bool KafkaTransactions::begin() {
   choose();
-  if (sent_.empty() || !is_done(rd_kafka_begin_transaction(client_.get()))) return false;
+  is_trial_ = single_ && sent_.empty();
+  if (is_trial_) choose_trial();
+  if (sent_.empty()) return false;
+  if (!is_done(rd_kafka_begin_transaction(client_.get()))) {
+    if (is_trial_) take_back();
+    return false;
+  }
   stage_ = Stage::sending;
   produce_all();
   return true;
@@ -281,7 +297,12 @@ bool KafkaTransactions::end_sending() {
   if (unreported_ != 0 && !broke_off_) return false;
   // Kafka may not have an unconfirmed record. An abort hides the records that overtook it.
   const bool is_incomplete = !broke_off_ && std::ranges::any_of(sent_, &Part::is_unconfirmed);
-  stage_ = is_incomplete ? Stage::aborting : Stage::marking;
+  stage_ = is_incomplete || is_trial_ ? Stage::aborting : Stage::marking;
+  if (!is_trial_ || is_incomplete || broke_off_) return true;
+  for (Part& each : sent_) {
+    each.is_tried = true;
+    owner_.on_tried(each.place);
+  }
   return true;
 }
 

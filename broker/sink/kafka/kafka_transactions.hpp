@@ -15,7 +15,9 @@
 //                                 sending --a batch was refused--> over: its owner makes another
 //
 // What Kafka has may not be told to be behind a record that is to become a dead letter: such a one
-// waits until all in front of it is there, and what is behind it until its lane has passed it.
+// waits until all in front of it is there, and what is behind it until its lane has passed it. So
+// that the owner can tell a bad record from a broken target, the next record is meanwhile tried in
+// a transaction that is aborted.
 #pragma once
 
 #include <deque>
@@ -56,6 +58,7 @@ class KafkaTransactions final : public SinkTarget, private KafkaClientOwner {
     Bytes why;
     // Set by a report that is_only_inferred(); cleared when the record is produced again.
     bool is_unconfirmed = false;
+    bool is_tried = false;  // Set once Kafka has accepted it in a trial.
   };
 
   void on_events() override;
@@ -69,6 +72,7 @@ class KafkaTransactions final : public SinkTarget, private KafkaClientOwner {
   bool read_marks();
   bool begin();
   void choose();  // What goes into the next one.
+  void choose_trial();
   void produce_all();
   bool end_sending();
   bool mark();
@@ -86,6 +90,7 @@ class KafkaTransactions final : public SinkTarget, private KafkaClientOwner {
   std::size_t first_slot_ = 0;       // Of those sent; none is used again.
   std::size_t unreported_ = 0;
   int wait_ms_ = 100;       // For an answer; longer where there was none, since some are far away.
+  bool is_trial_ = false;   // Set if the transaction will be aborted in any case.
   bool broke_off_ = false;  // The client has given up some of those sent.
   // The number of one that was refused may be missing, which breaks off a later transaction.
   bool has_gap_ = false;

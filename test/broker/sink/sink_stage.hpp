@@ -94,8 +94,7 @@ struct SinkStage {
     const OffsetGaps& gaps = lanes.at(read.lane).gaps;
     std::uint64_t offset = gaps.next(std::max(read.from, lanes.at(read.lane).first));
     for (; offset < read.end; offset = gaps.next(offset + 1)) {
-      const std::uint64_t key = refused.alone ? read.lane : 0;
-      if (!core->take({read.lane, offset}, {1, 100, offset, key}, now)) break;
+      if (!core->take({read.lane, offset}, {1, 100, offset}, now)) break;
       under_way.push_back({read.lane, offset});
       most_under_way = std::max(most_under_way, under_way.size());
     }
@@ -122,7 +121,7 @@ struct SinkStage {
   std::vector<SinkPlace> held;  // What a target says it has when it opens.
   struct Refused {
     std::set<std::uint64_t> offsets;       // Offsets, in any lane.
-    std::function<bool(SinkPlace)> alone;  // If set, each lane has a key of its own.
+    std::function<bool(SinkPlace)> alone;  // If set, chooses records that are rejected alone.
   } refused;
   Refusal refusal = Refusal::together;
   std::size_t most_under_way = 0;

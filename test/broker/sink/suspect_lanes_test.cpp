@@ -66,12 +66,16 @@ TEST_CASE("The other lanes keep their pace and their batches beside a flood of b
   CHECK(stage.batches.halvings == 0);
   CHECK(stage.core->counters().targets < 40);
   CHECK(stage.buried.size() > 1000);
-  for (int round = 0; round < 40'000 && stage.core->lag().records != 0; ++round)
+  // Only newer records show that the target works.
+  std::uint64_t later = 0;
+  for (; later < 200'000 && stage.buried.size() < rounds * per_round; ++later) {
+    stage.append(good_lane, 1);
     run_round_trip(stage);
-  CHECK(stage.buried.size() == rounds * per_round);
-  CHECK(stage.received.size() == rounds * per_round);
-  CHECK(std::ranges::is_sorted(stage.received, {}, &SinkPlace::offset));
+  }
   stage.run();
+  CHECK(stage.buried.size() == rounds * per_round);
+  CHECK(stage.received.size() == rounds * per_round + later);
+  CHECK(std::ranges::is_sorted(stage.received, {}, &SinkPlace::offset));
   CHECK_FALSE(stage.batches.single);
 }
 

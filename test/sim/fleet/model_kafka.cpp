@@ -31,7 +31,7 @@ KafkaExchange::Outcome ModelKafka::join(KafkaExchange& exchange) {
   return KafkaExchange::Outcome::done;
 }
 
-KafkaExchange::Outcome ModelKafka::write(const KafkaExchange& exchange) {
+KafkaExchange::Outcome ModelKafka::write(KafkaExchange& exchange) {
   using enum KafkaExchange::Outcome;
   Transactions* const transactions =
       exchange.transactional_id != 0 ? &by_id_.at(exchange.transactional_id) : nullptr;
@@ -40,8 +40,12 @@ KafkaExchange::Outcome ModelKafka::write(const KafkaExchange& exchange) {
     return failed;
   }
   for (const auto& [place, record] : exchange.records) {
-    if (is_bad(record.key, record.message->view().payload)) return rejected;
+    const bool is_unfit = has_bad_reports() && is_bad(record.key, record.message->view().payload);
+    exchange.is_rejected.push_back(is_unfit || outage == Outage::rejection);
   }
+  if (on_checked) on_checked(exchange);
+  if (std::ranges::count(exchange.is_rejected, true) != 0) return rejected;
+  if (exchange.is_trial) return done;
   for (const auto& [place, record] : exchange.records) {
     if (transactions != nullptr)
       transactions->marks[place.lane] = {place.lane, place.offset + 1, place.rewind};

@@ -34,7 +34,9 @@ struct KafkaExchange {
   std::uint64_t sender = 0, transactional_id = 0;  // Node ids. The second is 0 for none.
   std::uint64_t epoch = 0;                         // Of a write. A join returns it.
   std::vector<KafkaRecord> records{};              // Empty: a join, which starts a producer.
+  bool is_trial = false;  // Set for a write whose transaction is aborted.
   WallMillis sent_at = 0;
+  std::vector<bool> is_rejected{};  // For each record of a write, once Kafka has got it.
 
   Instant due{};  // When the request arrives; with an outcome, when the response does.
   Outcome outcome = Outcome::pending;
@@ -49,6 +51,7 @@ class ModelKafka {
     away,     // Requests wait, and an idle producer notices that too.
     failure,  // Every request fails.
     denial,   // An ACL allows each node only its own transactional id.
+    rejection,  // Every record is rejected, exactly as a bad one.
   };
   // The chances for each request, or for each report.
   struct Faults {
@@ -62,10 +65,12 @@ class ModelKafka {
   bool is_busy() const { return !requests_.empty() && !holds_requests(); }
   // Returns true if every attempt to store this report is rejected.
   bool is_bad(BytesView key, BytesView payload) const;
+  // A calm world has none, or a bad last report would wait for a newer one for ever.
+  bool has_bad_reports() const { return faults.bad_report != 0 && !world_.is_calm(); }
 
   Outage outage = Outage::none;
   Faults faults;
-  std::function<void(const KafkaExchange&)> on_sent, on_stored;  // Of writes.
+  std::function<void(const KafkaExchange&)> on_sent, on_checked, on_stored;  // Of writes.
 
  private:
   struct Transactions {
@@ -76,7 +81,7 @@ class ModelKafka {
   bool holds_requests() const { return outage == Outage::stall || outage == Outage::away; }
   Duration latency();
   KafkaExchange::Outcome join(KafkaExchange& exchange);
-  KafkaExchange::Outcome write(const KafkaExchange& exchange);
+  KafkaExchange::Outcome write(KafkaExchange& exchange);
   KafkaExchange::Outcome serve(KafkaExchange& exchange);
 
   World& world_;

@@ -9,9 +9,9 @@ ModelProducer::ModelProducer(World& world, ModelKafka& kafka, broker::SinkTarget
   request({});
 }
 
-void ModelProducer::request(std::vector<KafkaRecord> records) {
-  exchange_ = std::make_shared<KafkaExchange>(
-      KafkaExchange{options_.sender, options_.transactional_id, epoch_, std::move(records)});
+void ModelProducer::request(std::vector<KafkaRecord> records, bool is_trial) {
+  exchange_ = std::make_shared<KafkaExchange>(KafkaExchange{
+      options_.sender, options_.transactional_id, epoch_, std::move(records), is_trial});
   kafka_.send(exchange_);
 }
 
@@ -30,18 +30,35 @@ void ModelProducer::on_rejection(const KafkaExchange& exchange) {
       owner_.on_refused(each.place, broker::Refusal::together, "a record is bad");
     return;
   }
-  for (auto each = exchange.records.rbegin(); each != exchange.records.rend(); ++each) {
-    const broker::SinkRecord& record = each->record;
-    waiting_.push_front({*each, kafka_.is_bad(record.key, record.message->view().payload)});
-  }
+  for (std::size_t i = exchange.records.size(); i-- != 0;)
+    waiting_.push_front({exchange.records[i], exchange.is_rejected[i]});
+}
+
+// As in KafkaTransactions, the first record after a rejected one is tried, and stays in the queue.
+void ModelProducer::send_trial() {
+  std::set<broker::LaneId> seen;
+  const auto first = std::ranges::find_if(waiting_, [&seen](const Waiting& each) {
+    return seen.insert(each.sent.place.lane).second && !each.is_tried;
+  });
+  if (first != waiting_.end()) request({first->sent}, true);
+}
+
+void ModelProducer::on_trial(const KafkaExchange& exchange) {
+  const broker::SinkPlace place = exchange.records.front().place;
+  Waiting& tried =
+      *std::ranges::find(waiting_, place, [](const Waiting& each) { return each.sent.place; });
+  tried.is_tried = true;
+  tried.is_rejected = exchange.is_rejected.front();
+  if (!tried.is_rejected) owner_.on_tried(place);
 }
 
 void ModelProducer::on_response(const KafkaExchange& exchange) {
-  if (exchange.outcome == KafkaExchange::Outcome::rejected) return on_rejection(exchange);
   if (exchange.outcome == KafkaExchange::Outcome::failed) {
     has_ended_ = true;
     return owner_.on_target_failed("the request has failed");
   }
+  if (exchange.is_trial) return on_trial(exchange);
+  if (exchange.outcome == KafkaExchange::Outcome::rejected) return on_rejection(exchange);
   for (const KafkaRecord& each : exchange.records) owner_.on_delivered(each.place);
   if (!exchange.records.empty()) return;
   epoch_ = exchange.epoch;
@@ -76,7 +93,7 @@ bool ModelProducer::send_waiting() {
       batch.push_back(std::move(each.sent));
     }
   }
-  if (!batch.empty()) request(std::move(batch));
+  batch.empty() ? send_trial() : request(std::move(batch));
   return has_told;
 }
 

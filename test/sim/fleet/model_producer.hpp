@@ -36,9 +36,12 @@ class ModelProducer final : public broker::SinkTarget {
   struct Waiting {
     KafkaRecord sent;
     bool is_rejected = false;
+    bool is_tried = false;
   };
 
-  void request(std::vector<KafkaRecord> records);
+  void request(std::vector<KafkaRecord> records, bool is_trial = false);
+  void send_trial();
+  void on_trial(const KafkaExchange& exchange);
   void on_response(const KafkaExchange& exchange);
   void on_rejection(const KafkaExchange& exchange);
   // Both return true if they have told the owner something.

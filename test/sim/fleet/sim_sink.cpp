@@ -192,8 +192,9 @@ bool SimSink::is_busy() const {
 }
 
 WallMillis SimSink::next_event() const {
-  const bool awaits_target = kafka_.outage != ModelKafka::Outage::none &&
-                             driver_.core().state() == broker::SinkCore::State::stalled;
+  const bool may_refuse = kafka_.outage != ModelKafka::Outage::none || kafka_.has_bad_reports();
+  const bool awaits_target =
+      may_refuse && driver_.core().state() == broker::SinkCore::State::stalled;
   if (next_timer() == Instant::never() || awaits_target || server_.is_disk_full()) return no_event;
   const Millis wait = std::chrono::ceil<Millis>(std::max(next_timer() - now(), Duration{0}));
   return server_.world.wall() + static_cast<WallMillis>(wait.count());

@@ -48,7 +48,7 @@ def test_refused_records_are_dead_letters_and_repeat_nothing(kafka, start_sink, 
     ours, theirs = (3000, 1_000_000) if who_knows == "narud" else (1_000_000, 3000)
     topic = kafka.create_topic(unique("refused"), 1, max_message_bytes=theirs)
     broker = start_sink(kafka, topic, f"max_record_size {ours}")
-    unfit = [3, 4, 20, 59]
+    unfit = [3, 4, 20, 58]
     car = join(broker)
     for number in range(60):
         filler = "x" * (5000 if number in unfit else 10)

@@ -63,9 +63,8 @@ def test_a_refused_template_stalls_the_sink(scripted, start_broker):
 @real_server
 def test_documents_are_searchable_and_devices_stay_in_their_indices(service, start_broker, join):
     server = service("opensearch")
-    broker = start_broker(
-        "", sections("opensearch", f"url {server.url}\nindex cars-${{topic[1]}}\nindex_date %Y.%m")
-    )
+    lines = f"url {server.url}\nindex cars-${{topic[1]}}\nindex_date %Y.%m"
+    broker = start_broker("", sections("opensearch", f"{lines}\nrefused_record always_dead_letter"))
     assert check_sink(broker)[0] == 0
     car = join(broker)
     for payload in '{"speed":1}', '{"speed":\n1.5}', '{"speed":"fast"}', "[1]", b"\xff":
@@ -164,10 +163,12 @@ def test_an_index_that_a_device_has_named_cannot_stall_the_sink(
     scripted, start_broker, join, status, kind
 ):
     item = {"create": {"status": status, "error": {"type": kind, "reason": "index [fleet-0]"}}}
-    server = scripted(lambda _: Response(200, {"errors": True, "items": [item]}))
-    lines = f"url {server.url}\nindex fleet-${{n}}\nindex_template false"
+    items = iter([item])
+    created = {"create": {"status": 201}}
+    server = scripted(lambda _: Response(200, {"errors": True, "items": [next(items, created)]}))
+    lines = f"url {server.url}\nindex fleet-${{n}}\nindex_template false\nbatch_records 1"
     broker = start_broker("", sections("opensearch", lines))
-    send(join(broker), "a", range(1))
+    send(join(broker), "a", range(2))
     assert kind in str(dead_letters(broker, 1))
 
 
@@ -356,7 +357,8 @@ def test_a_blocked_or_forbidden_index_delays_no_other(service, start_broker, joi
     server.call("PUT", "/_cluster/settings", settings)
     server.call("PUT", "/split-blocked", {"settings": {"index.blocks.write": True}})
     server.call("PUT", "/_index_template/other", {"index_patterns": ["split-*"], "priority": 100})
-    broker = start_broker("", sections("opensearch", f"url {server.url}\nindex split-${{type}}"))
+    lines = f"url {server.url}\nindex split-${{type}}\nconnections 1"
+    broker = start_broker("", sections("opensearch", lines))
     assert "a higher priority overrides it" in check_sink(broker)[1]
     for kind in "missing", "blocked":
         report(broker, join, ["odd"], {"type": kind})

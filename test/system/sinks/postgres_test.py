@@ -8,6 +8,7 @@ from kafka_checks import await_drained, await_state, send, sink
 from narud_server import ids_of_shard, wait_until
 from sink_destinations import STREAM, check_sink, dead_letters
 
+ALWAYS_BURY = "refused_record always_dead_letter"
 HOSTILE = "'); drop table reports; --\t\\N\\.\r\n\\.\n서울"
 
 
@@ -166,7 +167,7 @@ def test_an_own_table_gets_times_in_the_rules_zone(destination, start_broker, jo
     database = destination("postgres")
     database.run("create table reports (n int, ts timestamptz, day date)")
     rules = STREAM + "time_zone +01:00\n"
-    broker = start_broker("", database.sections("columns n, ts, day", rules))
+    broker = start_broker("", database.sections(f"columns n, ts, day\n{ALWAYS_BURY}", rules))
     car = join(broker)
     times = ["2026-11-05 09:00", "05.11.2026 09:00", 1793865600, "2026-11-05 09:00:00.000250",
              "05/11/2026 09:00"]
@@ -212,5 +213,5 @@ def test_altered_columns_count_at_once(destination, start_broker, join) -> None:
 def test_an_integer_may_have_an_exponent(destination, start_broker, join) -> None:
     database = destination("postgres")
     database.run("create table reports (n int)")
-    deliver(start_broker("", database.sections("columns n")), join, {"n": "1e+05"}, {"n": "1e-1"})
+    deliver(start_broker("", database.sections("columns n")), join, {"n": "1e-1"}, {"n": "1e+05"})
     assert database.rows("select n from reports") == [{"n": 100_000}]

@@ -18,6 +18,7 @@ from sink_destinations import (DESTINATIONS, STREAM, check_sink, dead_letters, k
 
 CARS = [f"car{number}" for number in range(12)]
 SMOKE = {("file", "running"), ("s3", "killed"), ("postgres", "failover")}
+ALWAYS_BURY = "refused_record always_dead_letter"
 # These targets show no repeat, so they are emptied before the rewind.
 EMPTY = {
     "influxdb": lambda target: target.points("drop series from /.*/"),
@@ -164,7 +165,7 @@ def test_a_table_is_whole_again_although_the_sink_ran_on(destination, start_brok
 
 def test_a_rewind_skips_the_rows_that_a_unique_key_finds(destination, start_broker, join):
     target, devices = destination("postgres"), Devices(join, CARS)
-    broker = start_broker("", target.sections("batch_records 5"))
+    broker = start_broker("", target.sections(f"batch_records 5\n{ALWAYS_BURY}"))
     devices.send(broker, 3)
     await_drained(broker)
     target.run("create unique index on reports (key, (payload->>'n'))")
@@ -270,7 +271,8 @@ def redrive(broker):
     ("", False), ("split k", False), pytest.param("split k", True, marks=pytest.mark.long)])
 def test_a_redrive_reaches_only_its_sink(split, is_cluster, destination, start_nodes, join):
     main, other = destination("http"), destination("http")
-    text = main.sections(f"\nsink http main2\nfrom reports\n{other.lines()}", f"{STREAM}{split}\n")
+    text = main.sections(f"{ALWAYS_BURY}\n\nsink http main2\nfrom reports\n{other.lines()}",
+                         f"{STREAM}{split}\n")
     broker = start_nodes(text, is_cluster)[-1]
     with main.scripted(lambda request: Response(422)):
         join(broker).publish("report/a", '{"n": 7, "k": [1, 2]}', 1)
@@ -298,7 +300,7 @@ def reject_parts(target, *parts: int) -> contextlib.AbstractContextManager:
 
 
 def split_sections(target) -> str:
-    return target.sections("refused_record always_dead_letter", f"{STREAM}split n\n")
+    return target.sections(ALWAYS_BURY, f"{STREAM}split n\n")
 
 
 @pytest.mark.parametrize("is_cluster", [False, pytest.param(True, marks=pytest.mark.long)])
@@ -337,7 +339,7 @@ def test_a_table_in_place_of_a_webhook_gets_all_parts(destination, start_broker,
 
 def test_a_rewind_sends_a_redriven_record_once(destination, start_broker, join):
     target, devices = destination("http"), Devices(join, "a")
-    broker = start_broker("", target.sections())
+    broker = start_broker("", target.sections(ALWAYS_BURY))
     with target.scripted(lambda request: Response(422)):
         devices.send(broker, 1)
         await_drained(broker)
@@ -382,7 +384,7 @@ def test_a_stalled_sink_fails_its_test(is_cluster, destination, start_nodes, joi
 
 def test_the_dead_letter_of_a_removed_sink_waits_for_it(destination, start_broker, join):
     target = destination("http")
-    broker = start_broker("", target.sections())
+    broker = start_broker("", target.sections(ALWAYS_BURY))
     with target.scripted(lambda request: Response(422)):
         Devices(join, "a").send(broker, 1)
         await_drained(broker)

@@ -53,11 +53,23 @@ def await_error(broker):
     assert "sink main has been stalled" in str(broker.status()["problems"])
 
 
+def pause(broker):
+    naru(broker, "sinks", "pause", "main")
+    await_state(broker, "paused")
+
+
+def send_until_dead_letters(broker, devices, count):
+    """Only a newer record that the target accepts makes a dead letter of a rejected one."""
+    def are_there():
+        devices.send(broker, 1)
+        return sink(broker)["dead_letters"] >= count
+    wait_until(are_there, 60, "the dead letters")
+
+
 @contextlib.contextmanager
 def paused(broker):
     """The sink gets the records at once, however long the devices take to send them."""
-    naru(broker, "sinks", "pause", "main")
-    await_state(broker, "paused")
+    pause(broker)
     yield
     naru(broker, "sinks", "resume", "main")
 
@@ -99,19 +111,22 @@ def rejects_everything(target, broker, devices):
         wait_until(lambda: cause in str(broker.status()["problems"]), 30, "the cause")
         devices.send(broker, ROUND)
         assert sink(broker)["lag"] == 2 * ROUND * len(CARS)
+        pause(broker)  # A repair in the middle of an attempt can make dead letters.
+    naru(broker, "sinks", "resume", "main")
 
 
 def rejects_one_key(target, broker, devices):
     """An odd device does not stop the others. Returns the number of dead letters."""
     odd = devices.join(broker)
+    count = 0 if target.kind == "s3" else ROUND
     with rejecting_odd_key(target):
         for number in range(ROUND):
             devices.send(broker, 1)
             payload = {"n": number, "noise": os.urandom(MESSAGE_BYTES_MAX).hex()}
             odd.publish(f"report/{ODD_KEY}", json.dumps(payload), 1)
+        send_until_dead_letters(broker, devices, count)
         await_drained(broker)
-    assert "rejects nearly all" not in broker.log()
-    return 0 if target.kind == "s3" else ROUND
+    return count
 
 
 def count_connections(target, broker):
@@ -259,22 +274,29 @@ def test_the_acknowledged_records_are_delivered(
         assert len(arrived) == len(set(arrived))
 
 
-def test_cars_that_trickle_into_a_broken_target_stall_the_sink(destination, start_broker, join):
-    """Until five keys are rejected, each looks like an odd device."""
+def test_a_broken_target_loses_nothing_of_a_single_car(destination, start_broker, join):
     target = destination("http")
     broker = start_broker("", target.sections())
-    car = join(broker)
     with rejecting_all(target):
-        for count, name in enumerate(CARS[:4], 1):
-            send(car, name, [0])
-            wait_until(lambda count=count: sink(broker)["dead_letters"] == count, 60, "a letter")
-        for name in CARS[4:]:
-            send(car, name, [0])
-            await_error(broker)
+        send(join(broker), "a", range(10))
+        assert "no newer one" in await_state(broker, "stalled")["last_error"]
+        pause(broker)
+    naru(broker, "sinks", "resume", "main")
     await_drained(broker)
-    assert sink(broker)["dead_letters"] == 4
-    naru(broker, "stream", "redrive")
-    wait_until(lambda: sorted(target.arrived()) == sorted((name, 0) for name in CARS), 60, "all")
+    assert target.arrived() == [("a", number) for number in range(10)]
+    assert broker.records("dead-letter") == []
+
+
+def test_a_bad_record_does_not_block_a_single_car(destination, start_broker, join):
+    target = destination("postgres")
+    target.run("create table reports (n int check (n > 0))")
+    broker = start_broker("", target.sections("columns n"))
+    send(join(broker), "a", [0])
+    await_state(broker, "stalled")
+    send(join(broker), "a", [1, 2])
+    await_drained(broker)
+    assert target.rows("select n from reports order by n") == [{"n": 1}, {"n": 2}]
+    assert len(broker.records("dead-letter")) == 1
 
 
 def test_an_erasure_leaves_no_dead_letter_of_a_flood(destination, start_broker, join):
@@ -312,7 +334,7 @@ def test_other_keys_overtake_a_flood_of_bad_records(kind, destination, start_bro
             odd = join(broker)
             for _ in range(flood):
                 odd.publish(f"report/{ODD_KEY}", payload, 1)
-        wait_until(lambda: sink(broker)["dead_letters"] > 0, 60, "a dead letter")
+        send_until_dead_letters(broker, devices, 1)
         for _ in range(3):
             goal = sink(broker)["delivered"] + len(devices.acknowledged)
             devices.send(broker, 1)
