@@ -15,6 +15,7 @@
 #include "broker/api/metrics/scrape.hpp"
 #include "broker/api/sinks/sink_json.hpp"
 #include "broker/api/streams/lane_tally.hpp"
+#include "broker/api/streams/unread_letters.hpp"
 #include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
@@ -137,6 +138,12 @@ Answer get_status(Call call) {
   auto bridging = bridges_json(call.control, facts.bridges);
   Json bridges = co_await std::move(bridging);
   status["warnings"] = cluster_warnings(*call.control, facts);
+  // A cluster with a problem is not asked, because the status must not wait for a node.
+  if (call.control->lanes() == nullptr || facts.problems.empty()) {
+    auto checking = ask_unread_letters(call, facts.sinks);
+    const std::string unread = co_await std::move(checking);
+    if (!unread.empty()) status["warnings"].push_back(unread);
+  }
   status["format_version"] = call.control->format().version;
   status["behaviour"] = name_of(behaviour_in_force);
   if (call.control->lanes() != nullptr) status["cluster"] = cluster_json(*call.control);

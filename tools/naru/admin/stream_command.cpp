@@ -166,7 +166,7 @@ class Tail {
       if (!print(lines)) return ExitCode::done;  // The reader went away: it has seen enough.
       printed_ += records.size();
       from_ = find_member(*page, "cursor").get<std::string>();
-      if (!records.empty()) {
+      if (!records.empty() || page->contains("lost")) {
         const auto committed = commit();
         if (!committed) return committed.error();
       }
