@@ -370,6 +370,9 @@ export interface Trip {
   trip: string;
   started_at: number;
   ended_at: number;
+  /** The range of time that has the distance. A trip that release 0.5.0 has stored lacks it. */
+  counted_from?: number;
+  counted_to?: number;
   distance_m: number | null;
   /** Null if the distance is unknown. A trip that release 0.3.0 has stored lacks it. */
   distance_source?: string | null;

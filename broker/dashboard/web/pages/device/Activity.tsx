@@ -29,16 +29,22 @@ function Incomplete({ page }: { page?: Page }) {
   );
 }
 
-/** `chosen` is the range of the trip that the map and the charts show, or empty. */
+/** A trip's own times, for the map and the charts, and after "_" those that have its distance. */
+function rangesOf(trip: Trip): string {
+  const { started_at, ended_at, counted_from = started_at, counted_to = ended_at } = trip;
+  return `${started_at}-${ended_at}_${counted_from}-${counted_to}`;
+}
+
+/** `chosen` is what rangesOf() returns for the trip that the page shows, or empty. */
 export function Trips(props: {
   id: string;
   range: Range;
-  chosen: Range;
-  choose: (trip: Range) => void;
+  chosen: string;
+  choose: (trip: string) => void;
 }): VNode {
   const page = useRanged<Page & { trips: Trip[] }>(props.id, "trips", props.range);
   const row = (trip: Trip) => {
-    const own = `${trip.started_at}-${trip.ended_at}`;
+    const own = rangesOf(trip);
     const isChosen = own === props.chosen;
     return (
       <tr key={trip.trip + own}>

@@ -59,7 +59,8 @@ function Connection({ device }: { device: Device }) {
 
 function Details({ device, state, ban }: { device: Device; state: DeviceState; ban?: string }) {
   const [range, setRange] = useParameter("range", DEFAULT_RANGE);
-  const [trip, setTrip] = useParameter("trip");
+  const [chosenTrip, setTrip] = useParameter("trip");
+  const [trip = "", counted = trip] = chosenTrip.split("_");
   const chooseRange = (chosen: string) => {
     setTrip("");
     setRange(chosen);
@@ -94,9 +95,9 @@ function Details({ device, state, ban }: { device: Device; state: DeviceState; b
       <Signals id={device.id} range={trip || range} state={state} cursor={cursor} />
       <OpenAlerts limit={10} device={device.id} />
       <OpenTrips id={device.id} />
-      <Distance id={device.id} range={trip || range} />
+      <Distance id={device.id} range={counted || range} />
       <div class="columns activity">
-        <Trips id={device.id} range={range} chosen={trip} choose={setTrip} />
+        <Trips id={device.id} range={range} chosen={chosenTrip} choose={setTrip} />
         <Events id={device.id} range={range} />
       </div>
       <div class="columns">
