@@ -4,6 +4,7 @@
 // connection several times in a row, so the one found last is remembered. It also knows, by client
 // id, who is here without a leader: nobody else says that a client id is connected twice.
 // On a cluster member, it also sorts the connections with a clean session by client id, for lists.
+// For NameSharing, it knows the holders and the companions of a name.
 //
 // Sans-IO. Lives on one shard; not thread-safe. Owned by FrontContext, by value.
 // Bounded by: max_connections.
@@ -36,6 +37,7 @@ class ConnectionTable {
     if (found == by_id_.end()) return;
     if (find_unled((*found)->client_id) == found->get()) unled_.erase(found->get());
     clean_.erase(found->get());
+    stop_sharing(**found);
     by_id_.erase(found);
   }
   std::size_t size() const { return by_id_.size(); }
@@ -60,6 +62,29 @@ class ConnectionTable {
     return std::ranges::subrange{clean_.lower_bound(first), clean_.end()};
   }
 
+  Connection* find_holder(BytesView client_id) const {
+    const auto found = holders_.find(client_id);
+    return found == holders_.end() ? nullptr : *found;
+  }
+  // Returns the oldest companion, or null.
+  Connection* find_companion(BytesView client_id) const {
+    const auto found = companions_.lower_bound(client_id);
+    return found != companions_.end() && (*found)->client_id == client_id ? *found : nullptr;
+  }
+  bool is_companion(Connection& c) const { return companions_.contains(&c); }
+  void add_companion(Connection& c) { companions_.insert(&c); }
+  // Replaces the holder of its client id.
+  void set_holder(Connection& c) {
+    companions_.erase(&c);
+    holders_.erase(&c);
+    holders_.insert(&c);
+  }
+  // Returns true if the connection was a holder.
+  bool stop_sharing(Connection& c) {
+    companions_.erase(&c);
+    return find_holder(c.client_id) == &c && holders_.erase(&c) != 0;
+  }
+
   auto begin() const { return by_id_.begin(); }
   auto end() const { return by_id_.end(); }
 
@@ -73,8 +98,8 @@ class ConnectionTable {
   };
 
   KeyedSet<std::unique_ptr<Connection>, &Connection::id> by_id_;
-  std::set<Connection*, ByClientId> clean_;
-  KeyedSet<Connection*, &Connection::client_id> unled_;
+  std::set<Connection*, ByClientId> clean_, companions_;
+  KeyedSet<Connection*, &Connection::client_id> unled_, holders_;
   mutable Connection* last_ = nullptr;
 };
 

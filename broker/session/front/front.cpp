@@ -5,6 +5,7 @@
 
 #include "broker/mqtt/encoder.hpp"
 #include "broker/session/front/leader_change.hpp"
+#include "broker/session/front/name_sharing.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
@@ -25,6 +26,7 @@ Front::Front(const ShardSettings& settings, ShardRoutes& routes, const Gate& gat
                       gateways_.release(c);
                       HandedCommands::release(c);
                       command_requests_.release(c);
+                      NameSharing{context_, disconnector_}.release(c);
                     }),
       read_gate_(context_, disconnector_, routes, budget_),
       authorizer_(context_, gate),
@@ -131,7 +133,9 @@ bool Front::dispatch(Connection& c, const mqtt::Frame& frame) {
       outbound_.on_ack(c, type, ack);
       break;
     }
-    case PacketType::subscribe: return subscriptions_.on_subscribe(c, frame);
+    case PacketType::subscribe:
+      return !NameSharing{context_, disconnector_}.take_over(c) &&
+             subscriptions_.on_subscribe(c, frame);
     case PacketType::unsubscribe: subscriptions_.on_unsubscribe(c, frame); break;
     case PacketType::pingreq:
       error = mqtt::decode_pingreq(frame, c.version);

@@ -18,6 +18,7 @@
 #include "broker/session/front/device_access.hpp"
 #include "broker/session/front/mount_point.hpp"
 #include "broker/session/front/name_ownership.hpp"
+#include "broker/session/front/name_sharing.hpp"
 #include "broker/session/front/negotiation.hpp"
 #include "broker/session/front/report_gaps.hpp"
 #include "broker/session/front/will.hpp"
@@ -65,6 +66,15 @@ void use_token_name(const ClientIdRule& ids, const Admission& admission, mqtt::C
 PendingConnect& pending_connect(Connection& c) {
   if (!c.handshake.pending) c.handshake.pending = std::make_unique<PendingConnect>();
   return *c.handshake.pending;
+}
+
+// Answers the CONNECT in place of the lane.
+void accept_locally(FrontContext& context, const Connection& c) {
+  const std::uint64_t counter = c.id & ((std::uint64_t{1} << epoch_counter_bits) - 1);
+  const std::uint64_t epoch =
+      std::uint64_t{context.settings.incarnation} << epoch_counter_bits | counter;
+  context.output.hops[context.settings.place()].emplace_back(
+      hop::Attached{c.id, hop::AttachResult::accepted, false, 0, epoch});
 }
 
 // Keeps the CONNECT until Handshake::resume().
@@ -292,6 +302,7 @@ ReasonCode Handshake::identify(Connection& c, const mqtt::Connect& connect,
 
 void Handshake::attach(Connection& c, const mqtt::Connect& connect) {
   const ShardSettings& settings = context_.settings;
+  const bool has_name_as_id = c.handshake.client_id_assigned && !c.client_id.empty();
   if (c.client_id.empty()) {
     const Bytes prefix = choose_id_prefix(settings.fleet, gate_, c);
     c.client_id = new_client_id(settings, prefix, context_.rng);
@@ -306,6 +317,8 @@ void Handshake::attach(Connection& c, const mqtt::Connect& connect) {
     return disconnector_.reject(c, reason_of(limit.kind), why_of(limit));
   }
   c.state = Connection::State::attaching;
+  if (has_name_as_id && needs_no_leader(c) && NameSharing{context_, disconnector_}.join(c))
+    return accept_locally(context_, c);
   const bool has_leader = settings.leader_of(c.lane) != nowhere;
   const bool may_wait = settings.cluster.is_replicated && !needs_no_leader(c);
   if (!has_leader && !may_wait) return attach_without_leader(c);
@@ -335,11 +348,7 @@ void Handshake::attach_without_leader(Connection& c) {
     disconnector_.disconnect(*older, ReasonCode::session_taken_over);
   }
   context_.connections.add_unled(c);
-  const std::uint64_t counter = c.id & ((std::uint64_t{1} << epoch_counter_bits) - 1);
-  const std::uint64_t epoch =
-      std::uint64_t{context_.settings.incarnation} << epoch_counter_bits | counter;
-  context_.output.hops[context_.settings.place()].emplace_back(
-      hop::Attached{c.id, hop::AttachResult::accepted, false, 0, epoch});
+  accept_locally(context_, c);
 }
 
 void Handshake::on(const hop::Attached& attached) {
@@ -357,7 +366,8 @@ void Handshake::on(const hop::Attached& attached) {
   disconnector_.disconnect_if_too_large(*c, before);
   if (c->is_closing()) return;
   c->state = Connection::State::live;
-  if (context_.settings.cluster.member != 0 && !c->is_persistent())
+  if (context_.settings.cluster.member != 0 && !c->is_persistent() &&
+      !context_.connections.is_companion(*c))
     context_.connections.add_clean(*c);
   report_connected(*c, context_.settings, context_.output);
   context_.send_control_packet(*c);

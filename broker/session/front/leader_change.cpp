@@ -28,6 +28,10 @@ void LeaderChange::apply() {
       c.reading.unblock(ReadBlock::packet_order);
     }
     if (!c.is_accepted()) continue;
+    if (context_.connections.is_companion(c)) {
+      announce_devices(c);
+      continue;
+    }
     if (has_lost_leader(c.lane)) on_leader_lost(c);
     // Accepted without a leader; its Attached is still in this shard's queue.
     const bool is_attaching_alone =
@@ -97,6 +101,10 @@ void LeaderChange::announce(Connection& c) {
       subscriptions_.announce_member(c, MemberState::connected, row.row());
     }
   }
+  announce_devices(c);
+}
+
+void LeaderChange::announce_devices(Connection& c) {
   if (!c.gateway) return;
   for (const auto& [device, since] : c.gateway->devices) {
     if (has_new_leader(cluster::lane_of(device))) gateways_.announce(c, device, since);

@@ -39,6 +39,7 @@ class LeaderChange {
   void on_leader_lost(Connection& c);
   void finish_lost_joins(Connection& c);
   void announce(Connection& c);
+  void announce_devices(Connection& c);
 
   const ClusterView& before_;
   FrontContext& context_;
