@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/auth/packaged_acl.hpp"
 #include "broker/auth/text_file.hpp"
 #include "broker/mqtt/filters.hpp"
 #include "broker/mqtt/topics.hpp"
@@ -130,6 +131,7 @@ std::string Acl::add_line(std::string_view line, unsigned number, std::size_t& s
 Result<Acl> Acl::parse(std::string_view text, const std::string& name) {
   Acl acl;
   acl.name_ = name;
+  acl.file_->has_packaged_rules = text.contains(packaged_acl_rules);
   std::size_t section = anonymous;
   const std::string faults = faults_of_lines(
       text, name,

@@ -75,6 +75,8 @@ class Acl {
   std::string explain(const AclVerdict& verdict) const;
   // Those its patterns name, without client id and user name; each once.
   const std::vector<PolicyVariable>& variables() const { return variables_; }
+  // Returns true if the file contains the rules of the ACL file that Naru ships.
+  bool has_packaged_rules() const { return file_->has_packaged_rules; }
 
  private:
   struct Right {
@@ -90,6 +92,7 @@ class Acl {
   struct FileRules {
     std::vector<std::vector<Rule>> sections{1};
     TextMap<std::size_t> users;  // -> section
+    bool has_packaged_rules = false;
   };
   struct EntryPlace {
     Bytes user;

@@ -10,6 +10,7 @@
 
 #include "broker/app/access/access_caller.hpp"
 #include "broker/app/access/admission_queue.hpp"
+#include "broker/app/access/denied_users.hpp"
 #include "broker/app/access/key_set_fetcher.hpp"
 #include "broker/app/access/node_gate.hpp"
 #include "broker/shard/loop/shards.hpp"
@@ -24,7 +25,8 @@ class AccessChecks {
         gate_(gate),
         shards_(shards),
         caller_(clock),
-        key_sets_(clock, gate, shards) {}
+        key_sets_(clock, gate, shards),
+        denied_users_(gate, config.listeners.size()) {}
 
   // Starts the threads that hash passwords, and fetches the key sets.
   // REQUIRES: the shards exist.
@@ -34,6 +36,7 @@ class AccessChecks {
   // Empties the cache of the services' answers.
   void forget_answers() { caller_.forget(); }
   KeySetFetcher& key_sets() { return key_sets_; }
+  DeniedUsers& denied_users() { return denied_users_; }
 
   void authenticate(std::uint16_t shard, Application application);
   void authorize(std::uint16_t shard, const RightQuestion& question);
@@ -51,6 +54,7 @@ class AccessChecks {
   std::unique_ptr<AdmissionQueue> passwords_;
   AccessCaller caller_;
   KeySetFetcher key_sets_;
+  DeniedUsers denied_users_;
 };
 
 }  // namespace naru::broker

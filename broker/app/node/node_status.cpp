@@ -1,4 +1,5 @@
 #include "broker/app/node/node_status.hpp"
+#include "broker/app/access/denied_users.hpp"
 
 #include <array>
 #include <cstdio>
@@ -175,6 +176,8 @@ std::vector<std::string> NodeStatus::own_warnings(const NodeFacts& facts) const 
   std::ranges::copy(facts.certificate_warnings, std::back_inserter(warnings));
   std::ranges::move(reloader.certificate_warnings(), std::back_inserter(warnings));
   std::ranges::copy(flapping_watch.warnings(), std::back_inserter(warnings));
+  if (const std::string text = denied_users.warning(clock.now()); !text.empty())
+    warnings.push_back(text);
   if (const std::string text = backup_watch.warning(clock.wall()); !text.empty())
     warnings.push_back(text);
   return warnings;

@@ -24,6 +24,7 @@
 
 namespace naru::broker {
 
+class DeniedUsers;
 class Reloader;
 
 // Returns a node's id as 16 hexadecimal digits.
@@ -48,6 +49,7 @@ struct NodeStatus {
   const Sinks& sinks;
   const Sources& sources;
   const Reloader& reloader;
+  const DeniedUsers& denied_users;
   RuleWatch rule_watch{};
   FlappingWatch flapping_watch{};
   BackupWatch backup_watch{config, store, threads};

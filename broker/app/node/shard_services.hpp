@@ -62,6 +62,9 @@ class ShardServices final : public ShardHost {
   void ask_right(std::uint16_t shard, RightQuestion question) override {
     access_.authorize(shard, question);
   }
+  void on_denials(const std::vector<Denial>& denials) override {
+    access_.denied_users().add(denials, now());
+  }
   void provision(std::uint16_t shard, ProvisioningRequest request) override {
     api_.provision(*shards_[shard], std::move(request));
   }

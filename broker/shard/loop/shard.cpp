@@ -236,6 +236,7 @@ bool Shard::carry_out() {
     expected_.erase(found);
     done(answered.failed);
   }
+  if (!output.denials.empty()) host_.on_denials(output.denials);
   log_denials(std::exchange(output.denials, {}));
   for (const Bytes& device : core_.fleet().states().fitness().take_clocks_ahead()) {
     log(Severity::warning, "report_from_future",

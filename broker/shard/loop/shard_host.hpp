@@ -48,6 +48,7 @@ class ShardHost {
   // Judges on another thread, then calls Shard::post with the answer.
   virtual void judge_later(std::uint16_t shard, Application application) = 0;
   virtual void ask_right(std::uint16_t shard, RightQuestion question) = 0;
+  virtual void on_denials(const std::vector<Denial>& denials) = 0;  // For the status.
   // Has the device CA answer, then calls Shard::post with the response.
   virtual void provision(std::uint16_t shard, ProvisioningRequest request) = 0;
   // Has the API store the command, then calls Shard::post with the answer.
