@@ -4,6 +4,7 @@
 #include <limits>
 #include <set>
 
+#include "broker/auth/packaged_acl.hpp"
 #include "broker/auth/text_file.hpp"
 #include "broker/config/expiry_config.hpp"
 #include "broker/config/kafka_options.hpp"
@@ -52,6 +53,7 @@ std::string access_file_digest(std::string_view key, const std::string& path) {
   if (key == "password_file") std::ranges::sort(lines);
   std::string joined;
   for (const std::string_view line : lines) joined.append(line).push_back('\n');
+  if (joined == packaged_acl_rules) return std::string{packaged_digest};
   return setting_digest(joined);
 }
 

@@ -7,10 +7,15 @@
 
 #include <map>
 #include <string>
+#include <string_view>
 
 #include "broker/config/config.hpp"
 
 namespace naru::broker {
+
+// The digest of a setting that has the value which Naru's packaged files give it since 0.6.0. A
+// member of 0.5.0 lacks the setting if it runs with its own packaged files. That is no difference.
+inline constexpr std::string_view packaged_digest = "packaged";
 
 // Returns a digest for each of: "rule NAME", "stream NAME", "sink NAME", "command_prefix", and the
 // contents of "password_file", "acl_file", "jwt_secret_file" and "jwt_key_file".

@@ -1,6 +1,7 @@
 // /v1/nodes: the members of the node's cluster, as this node sees them.
 
 #include "broker/api/cluster/nodes.hpp"
+#include "broker/config/shared_settings.hpp"
 
 #include <algorithm>
 
@@ -16,6 +17,18 @@
 namespace naru::broker {
 
 namespace {
+
+// Release 0.5.0 compares only "settings".
+void add_settings(const SettingDigests& digests, Json& json) {
+  json["packaged_settings"] = Json::array();
+  for (const auto& [name, digest] : digests) {
+    if (digest == packaged_digest) {
+      json["packaged_settings"].push_back(name);
+    } else {
+      json["settings"][name] = digest;
+    }
+  }
+}
 
 bool is_changing(Control& control, bool is_replicated) {
   const bool has_moves = control.lanes() != nullptr && control.lanes()->moving().waiting != 0;
@@ -92,7 +105,7 @@ Json nodes_json(const std::vector<MemberFacts>& members, bool is_starting) {
   for (const MemberFacts& member : members) nodes.push_back(member_json(member));
   for (const MemberFacts& member : members) {
     if (member.feature_level != 0) json["feature_level"] = member.feature_level;
-    if (!member.settings.digests.empty()) json["settings"] = member.settings.digests;
+    if (!member.settings.digests.empty()) add_settings(member.settings.digests, json);
   }
   json["problems"] = member_problems(members, is_starting);
   return json;

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/all_nodes.hpp"
+#include "broker/config/shared_settings.hpp"
 #include "broker/net/http/json_text.hpp"
 #include "storage/base/build_name.hpp"
 #include "storage/base/log.hpp"
@@ -15,11 +16,20 @@ namespace naru::broker {
 namespace {
 
 // Reads a response to GET /v1/nodes. Returns nothing for a release that sends no digests.
-std::optional<SettingDigests> digests_in(const Json& body) {
+std::optional<SettingDigests> digests_in(const Json& body, const SettingDigests& own) {
   if (!body.contains("settings")) return std::nullopt;
   SettingDigests digests;
   for (const auto& [name, digest] : body.at("settings").items()) {
     if (digest.is_string()) digests[name] = digest.get<std::string>();
+  }
+  if (!body.contains("packaged_settings")) {  // Release 0.5.0.
+    for (const auto& [name, digest] : own) {
+      if (digest == packaged_digest) digests.try_emplace(name, digest);
+    }
+    return digests;
+  }
+  for (const Json& name : body.at("packaged_settings")) {
+    if (name.is_string()) digests[name.get<std::string>()] = packaged_digest;
   }
   return digests;
 }
@@ -64,7 +74,10 @@ awaitable<void> SettingsWatch::compare(Control* control) {
 
 void SettingsWatch::take_response(std::uint16_t member, std::string_view text) {
   const Json body = parse_json(text).value_or(Json{});
-  const auto theirs = digests_in(body);
+  const auto theirs = [&] {
+    const std::lock_guard lock{mutex_};
+    return digests_in(body, own_);
+  }();
   if (theirs) set_differences(member, *theirs);
   const std::lock_guard lock{mutex_};
   MemberDetails before = std::exchange(reported_[member], details_in(body));

@@ -169,6 +169,34 @@ def test_an_upgrade_is_held_back_undone_and_then_completed(is_replicated, server
         use_operations(first, ca, services)
 
 
+def test_nodes_of_both_images_agree_although_only_the_new_one_has_an_acl(found):
+    def install(node, release):
+        folder = release.source / "deploy/container"
+        lines = re.findall(r"(?m)^acl_file .*\n", (folder / "naru.conf").read_text())
+        node.binary, node.settings = release.narud, "".join(lines).replace("/etc/naru", str(folder))
+
+    def compared():
+        """Each node knows the others' versions from the responses that have their settings."""
+        seen = [sorted(each.get("version", "") for each in node.get("/v1/nodes")["nodes"])
+                for node in nodes]
+        return seen[0] == seen[1] == seen[2] and all(seen[0])
+
+    cluster = Cluster(3)
+    nodes = list(cluster.nodes)
+    for node in nodes:
+        install(node, RELEASED)
+    await_settled(await_format(found(cluster).nodes, 5))
+    install(nodes[1], CURRENT)
+    nodes[1].restart()
+    wait_until(compared, SETTLE_SECONDS, "the comparison")
+    wait_until(lambda: all(map(is_green, nodes)), SETTLE_SECONDS, "a green cluster")
+
+    nodes[2].binary = CURRENT.narud  # Without an ACL.
+    nodes[2].restart()
+    wait_until(lambda: "acl_file (only on this node)" in str(nodes[1].status()["problems"]),
+               SETTLE_SECONDS, "the difference between two nodes of this release")
+
+
 def test_a_cluster_at_format_4_serves_while_an_upgraded_node_waits(found, start_travellers):
     hold = "max_format_version 4\n"
     cluster = Cluster(3)
