@@ -46,20 +46,25 @@ bool is_decision_field(BytesView name) {
   return std::ranges::count(decision_fields, name) != 0;
 }
 
-// `is_decision`: the object is the value of a decision field, where an "error" denies too.
+bool is_empty_error(const JsonSpan& value) {
+  using Kind = JsonSpan::Kind;
+  if (value.kind == Kind::object || value.kind == Kind::array)
+    return value.raw.find_first_not_of(body_blanks, 1) == value.raw.size() - 1;
+  return value.raw == "null" || value.raw == "false" || value.raw == "0" || value.raw == "\"\"";
+}
+
 // NOLINTNEXTLINE(misc-no-recursion): bounded by scan_depth_max.
-bool members_deny(BytesView object, bool is_decision) {
+bool members_deny(BytesView object) {
   using Kind = JsonSpan::Kind;
   Bytes scratch;
   JsonWalk::Entry member;
   for (JsonWalk walk{object}; walk.next(member);) {
     const Bytes name = member_name(member);
     const JsonSpan& value = member.value;
-    const bool is_empty = value.raw == "null" || value.raw == "false" || value.raw == "\"\"";
-    if (is_decision && name == "error" && !is_empty) return true;
+    if ((name == "error" || name == "errors") && !is_empty_error(value)) return true;
     if (name == "topics" && value.kind == Kind::array && has_rejected_topic(value.raw)) return true;
     if (!is_decision_field(name)) continue;
-    if (value.kind == Kind::object && members_deny(value.raw, true)) return true;
+    if (value.kind == Kind::object && members_deny(value.raw)) return true;
     if (is_denial_word(value.kind == Kind::text ? said(value, scratch) : value.raw)) return true;
   }
   return false;
@@ -67,8 +72,14 @@ bool members_deny(BytesView object, bool is_decision) {
 
 bool object_denies(BytesView object) {
   // One badly encoded message in the object must not hide its denial.
-  if (!is_json(object)) return ascii_lower(object).find("deny") != Bytes::npos;
-  return members_deny(object, false);
+  if (is_json(object)) return members_deny(object);
+  const Bytes lower = ascii_lower(object);
+  return lower.contains("deny") || lower.contains("error");
+}
+
+// The content type does not tell: many frameworks send every text, such as "OK", as text/html.
+bool is_html(BytesView text) {
+  return text.starts_with('<') || ascii_lower(text).contains("<html");
 }
 
 // Tests the first word, with or without quotes.
@@ -86,7 +97,8 @@ BodyVerdict read_body_verdict(BytesView body, bool is_truncated) {
   const bool is_object = body.starts_with('{');
   if (is_object && is_truncated) return BodyVerdict::unknown;
   const bool denies = is_object ? object_denies(body) : text_denies(body);
-  return denies ? BodyVerdict::denial : BodyVerdict::no_denial;
+  if (denies) return BodyVerdict::denial;
+  return !is_object && is_html(body) ? BodyVerdict::page : BodyVerdict::no_denial;
 }
 
 }  // namespace naru::broker

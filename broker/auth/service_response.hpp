@@ -15,6 +15,7 @@ namespace naru::broker {
 enum class BodyVerdict : std::uint8_t {
   no_denial,
   denial,
+  page,     // HTML, such as the maintenance page of a proxy. The service has not decided.
   unknown,  // A truncated JSON object, whose missing part may hold a denial.
 };
 

@@ -19,6 +19,7 @@ AccessAnswer answer_of(HttpAnswer said) {
   if (said.status == deny) return {false};
   if (said.status == allow) {
     const BodyVerdict verdict = read_body_verdict(said.body, said.is_truncated);
+    if (verdict == BodyVerdict::page) return {false, "the response is an HTML page"};
     if (verdict != BodyVerdict::unknown) return {verdict == BodyVerdict::no_denial};
     return {false, "the JSON response is larger than " +
                        std::to_string(HttpAnswer::body_bytes_max >> 10) + " KiB"};

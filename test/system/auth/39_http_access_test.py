@@ -73,10 +73,10 @@ def test_the_service_decides_who_comes_in(gated, service, join, dial, version):
 
 DENIALS = [b'{"result":"deny"}', b'{"result":"ignore"}', b'{"result":{"error":"not_allowed"}}',
            b'{"Ok":false,"Error":"no"}', b"deny", b'{"success":false}', b'{"status":"denied"}',
-           b'{"result":{"allow":false}}', b'{"isAuthenticated":false}',
+           b'{"result":{"allow":false}}', b'{"isAuthenticated":false}', b'{"error":"bad password"}',
            b'{"result":"ok","topics":[{"topic":"a","qos":128}]}',
            b'{"note":"' + b"x" * 100_000 + b'","result":"deny"}']
-NO_DENIALS = [b"", b"OK", b'{"result":"allow","note":"deny"}', b"<p>" + b"x" * 300_000,
+NO_DENIALS = [b"", b"OK", b'{"result":"allow","note":"deny"}', b"x" * 300_000,
               b"null", b"Welcome", b'{"result":"ok","topics":[{"qos":1}]}',
               b'{"result":{"allow":true}}', b'{"isAuthenticated":true,"is_superuser":false}']
 
@@ -96,6 +96,18 @@ def test_a_denial_in_the_body_denies_a_topic(ruled, service, join, unique):
         service.body = body
         assert (client.publish(unique(), b"x", 1).code == NOT_AUTHORIZED) == (body in DENIALS)
         assert client.subscribe(unique()) == (NOT_AUTHORIZED if body in DENIALS else 0)
+
+
+def test_an_html_page_is_a_failure_and_is_not_cached(gated, service, dial):
+    broker = gated(f"acl_http_url {service.url}/acl", "auth_http_cache 60s")
+    service.body = page = b"<!doctype html><h1>Back soon</h1>"
+    dial(broker).connect("c", unavailable(V5), username="a", password="b")
+    explained(broker, "auth_http_url failed: the response is an HTML page")
+    service.body = b""
+    client = dial(broker)
+    client.connect("c", username="a", password="b")
+    service.body = page
+    assert client.subscribe("a") == NOT_AUTHORIZED
 
 
 def test_a_json_body_that_is_too_large_to_read_is_a_failure(gated, service, dial):
