@@ -19,6 +19,7 @@
 namespace naru::broker {
 
 class BanList;
+struct TokenRole;
 
 // Where a connection came in: the place of its listener in the configuration.
 using ListenerNumber = std::uint16_t;
@@ -69,6 +70,8 @@ struct Admission {
   WallMillis ends_at = 0;            // When this comes to its end; 0: never.
   std::shared_ptr<const Acl> acl{};  // What a token allows at most; null: anything.
   NamedValues claims{};              // Of a token.
+  // Null unless a token has an API role that permits less than MQTT does.
+  std::shared_ptr<const TokenRole> role_limit{};
 
   bool is_admitted() const { return verdict == Verdict::admitted; }
 };

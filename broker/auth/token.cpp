@@ -231,6 +231,7 @@ const char* judge_claims(BytesView claims, const TokenRule& rule, WallMillis now
     return "JWT claim 'acl' is not {\"read\": [FILTER, ...], \"write\": [FILTER, ...]}";
   }
   found.values = values_of(*object, claims);
+  found.role = read_token_role(*object, rule.api);
   return nullptr;
 }
 

@@ -12,7 +12,7 @@
 #include <string>
 
 #include "broker/auth/acl.hpp"
-#include "broker/auth/api_claim_options.hpp"
+#include "broker/auth/token_role.hpp"
 #include "storage/base/bytes.hpp"
 #include "storage/base/clock.hpp"
 
@@ -50,6 +50,7 @@ struct TokenClaims {
   WallMillis ends_at = 0;
   std::shared_ptr<const Acl> acl;  // Of the claim `acl`: what it may do at most; null: anything.
   NamedValues values;              // Of the claims that are strings or integers.
+  TokenRole role;
 };
 
 // How far the clock of who signs may be from ours.

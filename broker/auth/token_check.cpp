@@ -23,14 +23,26 @@ TokenCheck::Verdict TokenCheck::judge(BytesView token, std::optional<BytesView> 
   TokenClaims claims;
   if (const char* const why = judge_claims(parts.claims, rule_, now, claims)) return {why};
   if (user && *user != claims.user) return {"JWT is for a different user"};
-  return {nullptr,         std::move(claims.user), claims.ends_at,
-          signer ^ salt(), std::move(claims.acl),  std::move(claims.values)};
+  return {.user = std::move(claims.user),
+          .ends_at = claims.ends_at,
+          .proof = signer ^ (claims.role.role == Role::none ? salt() : role_salt()),
+          .acl = std::move(claims.acl),
+          .claims = std::move(claims.values),
+          .role = std::move(claims.role)};
 }
 
 bool TokenCheck::has(std::uint64_t proof) const {
-  const std::uint64_t signer = proof ^ salt();
-  return (secret_ && secret_->has(signer)) || (keys_ && keys_->has(signer)) ||
-         (key_set_ && key_set_->has(signer));
+  const auto has_key = [this](std::uint64_t signer) {
+    return (secret_ && secret_->has(signer)) || (keys_ && keys_->has(signer)) ||
+           (key_set_ && key_set_->has(signer));
+  };
+  return has_key(proof ^ salt()) || has_key(proof ^ role_salt());
+}
+
+std::uint64_t TokenCheck::role_salt() const {
+  std::string options = rule_.api.jwt_role_claim + '\n' + rule_.api.jwt_devices_claim;
+  for (const std::string& line : rule_.api.jwt_role_map) options.append("\n").append(line);
+  return salt() ^ (std::hash<std::string>{}(options) & ~std::uint64_t{1});
 }
 
 std::uint64_t TokenCheck::salt() const {

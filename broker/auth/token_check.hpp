@@ -24,6 +24,7 @@ class TokenCheck {
     std::uint64_t proof = 0;  // Stands for key and rule.
     std::shared_ptr<const Acl> acl{};
     NamedValues claims{};
+    TokenRole role{};
     bool is_key_unknown = false;  // Refused because no key matches the signature.
     bool lacks_keys = false;      // The same, and the key set has never been fetched.
   };
@@ -47,6 +48,8 @@ class TokenCheck {
 
  private:
   std::uint64_t salt() const;  // Of proofs; changes with the rule.
+  // For a token with a role. It also changes with the options that give roles.
+  std::uint64_t role_salt() const;
 
   TokenRule rule_;
   std::shared_ptr<const TokenKeys> secret_, keys_, key_set_;

@@ -9,6 +9,7 @@
 #include "broker/session/context/command_obstacle.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/front.hpp"
+#include "broker/session/front/role_limit.hpp"
 #include "broker/session/hop/subscription_options.hpp"
 #include "broker/shard/shard_core.hpp"
 
@@ -72,7 +73,7 @@ Json denial_on(ShardCore& core, BytesView client_id, BytesView topic) {
           acl != nullptr ? acl->check(subject_of(*c), Access::read, topic) : AclVerdict{true};
       if (!verdict.allowed) return {{"denial", acl->explain(verdict)}};
     }
-    return {{"denial", ""}};
+    return {{"denial", find_role_denial(*c, Access::read, topic)}};
   }
   return {};
 }

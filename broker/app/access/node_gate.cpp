@@ -34,6 +34,23 @@ ClientIdRule::From from_of(ClientIdFrom from) {
   return ClientIdRule::From::client;
 }
 
+Admission admission_of_token(TokenCheck::Verdict verdict) {
+  if (verdict.why != nullptr) return {Verdict::refused, verdict.why, verdict.lacks_keys};
+  const TokenRole& granted = verdict.role;
+  const bool has_role = granted.role != Role::none;
+  if (has_role && (granted.has_no_devices || granted.has_invalid_pattern))
+    return {Verdict::refused, "JWT has an API role, but no valid device pattern"};
+  return {.verdict = Verdict::admitted,
+          .proof = verdict.proof,
+          .user = std::move(verdict.user),
+          .ends_at = verdict.ends_at,
+          .acl = std::move(verdict.acl),
+          .claims = std::move(verdict.claims),
+          .role_limit = has_role && !granted.may_publish()
+                            ? std::make_shared<const TokenRole>(granted)
+                            : nullptr};
+}
+
 enum class Faults : std::uint8_t { of_lines, of_all };
 
 // Presence recognizes an assigned client id by "naru-" before its digits.
@@ -320,14 +337,7 @@ Admission NodeGate::judge(const Door& to, const Applicant& applicant) const {
     TokenCheck::Verdict verdict =
         to.tokens.judge(applicant.password, applicant.user, applicant.now);
     if (verdict.is_key_unknown) note_unknown_key();
-    return {verdict.why == nullptr ? Verdict::admitted : Verdict::refused,
-            verdict.why == nullptr ? "" : verdict.why,
-            verdict.lacks_keys,
-            verdict.proof,
-            std::move(verdict.user),
-            verdict.ends_at,
-            std::move(verdict.acl),
-            std::move(verdict.claims)};
+    return admission_of_token(std::move(verdict));
   }
   if (!applicant.user || applicant.user->empty()) {
     return {anonymous, "no user name, and anonymous clients are not allowed", 0};

@@ -9,6 +9,7 @@
 #include "broker/session/front/aws_clients.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/name_ownership.hpp"
+#include "broker/session/front/role_limit.hpp"
 #include "broker/session/topics/sender_topics.hpp"
 #include "storage/base/limits.hpp"
 
@@ -82,13 +83,17 @@ ReasonCode Authorizer::admit(Connection& c, const mqtt::Connect& connect,
   if (!c.peer.user_from_certificate) c.access.set_proof(admission.proof);
   if (admission.acl || admission.ends_at != 0) {
     c.access.grants().token_acl = admission.acl;
+    c.access.grants().role_limit = admission.role_limit;
     c.access.grants().end_at = admission.ends_at;
   }
   if (is_credential_revoked(c)) {  // By a reload while the credential was being checked.
     context_.report_denial(c, Denial::Kind::connect, {}, credential_revoked);
     return ReasonCode::bad_user_name_or_password;
   }
-  Bytes fault = client_id_fault(client_ids_of(gate_, c), connect.client_id);
+  const ClientIdRule ids = client_ids_of(gate_, c);
+  Bytes fault = client_id_fault(ids, connect.client_id);
+  if (fault.empty() && ids.from == ClientIdRule::From::client)
+    fault = find_role_denial_of_id(c, connect.client_id);
   if (fault.empty()) fault = name_conflict(c);
   if (!fault.empty()) {
     context_.report_denial(c, Denial::Kind::connect, {}, fault);
@@ -126,6 +131,10 @@ bool Authorizer::is_credential_revoked(const Connection& c) const {
 
 bool Authorizer::check(const Connection& c, Action action, BytesView topic) {
   const FleetSettings& fleet = context_.settings.fleet;
+  if (const Bytes denial = find_role_denial(c, access_of(action), topic); !denial.empty()) {
+    context_.report_denial(c, action, topic, denial);
+    return false;
+  }
   if (c.access.is_claim() || is_provisioning_topic(fleet, topic)) {
     return check_provisioning(c, action, topic);
   }

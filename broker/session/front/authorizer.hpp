@@ -1,8 +1,8 @@
 // broker/session/front/authorizer.hpp
 //
-// Authorizer decides what a client may do. The listener's ACL, the token's ACL and the service
-// behind acl_http_url must all allow an action. While a question to the service is unanswered the
-// connection is not read, so the client's packets keep their order.
+// Authorizer decides what a client may do. The listener's ACL, the token's ACL and role, and the
+// service behind acl_http_url must all allow an action. While a question to the service is
+// unanswered the connection is not read, so the client's packets keep their order.
 //
 // No IO: questions go to ShardOutput. Used on one shard's thread and owned by Front. It caches up
 // to limits::known_rights answers per connection.
@@ -37,7 +37,8 @@ class Authorizer {
   [[gnu::always_inline]] bool acls_allow(const Connection& c, Action action, BytesView topic) {
     const FleetSettings& fleet = context_.settings.fleet;
     const bool has_private_topics = fleet.aws_iot || fleet.credentials || fleet.command_grants;
-    return (!c.access.has_acl() && !has_private_topics) || check(c, action, topic);
+    const bool is_limited = c.access.has_acl() || c.access.role_limit() != nullptr;
+    return (!is_limited && !has_private_topics) || check(c, action, topic);
   }
   // Returns true if the service's answer is known or not needed. Otherwise asks the service.
   bool has_answer(Connection& c, Action action, BytesView topic) {

@@ -7,6 +7,7 @@
 #include "broker/session/front/answers.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/mount_point.hpp"
+#include "broker/session/front/role_limit.hpp"
 #include "broker/session/topics/sender_topics.hpp"
 #include "broker/text/json/json_object_writer.hpp"
 #include "storage/base/limits.hpp"
@@ -139,6 +140,8 @@ std::optional<CommandAnswer> CommandRequests::screen(const Connection& c,
     return refuse(ReasonCode::not_authorized, "no command_grant names this user");
   if (!token_allows(c, Access::write, publish.topic))
     return refuse(ReasonCode::not_authorized, "the claim acl of the token denies the topic");
+  if (Bytes denial = find_role_denial(c, Access::write, publish.topic); !denial.empty())
+    return CommandAnswer{ReasonCode::not_authorized, std::move(denial)};
   if (publish.retain) return refuse(unfit, "a command cannot be retained");
   if (is_delayed) return refuse(unfit, "a command cannot be delayed");
   if (is_too_large(context_.settings, publish.payload))

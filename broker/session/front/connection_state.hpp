@@ -81,6 +81,7 @@ struct ReadState {
 // Belongs to Authorizer.
 struct AccessState {
   const Acl* token_acl() const { return granted ? granted->token_acl.get() : nullptr; }
+  const TokenRole* role_limit() const { return granted ? granted->role_limit.get() : nullptr; }
   DeviceCredential* device() const { return granted ? granted->device.get() : nullptr; }
   // Returns true if the client may only ask for a certificate.
   bool is_claim() const {

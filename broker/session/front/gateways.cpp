@@ -7,6 +7,7 @@
 #include "broker/session/context/command_topic.hpp"
 #include "broker/session/front/connection_values.hpp"
 #include "broker/session/front/report_gaps.hpp"
+#include "broker/session/front/role_limit.hpp"
 #include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"
 #include "storage/base/limits.hpp"
@@ -23,7 +24,8 @@ bool acls_allow(const Connection& c, Access access, BytesView topic) {
   const auto allows = [&](const Acl* acl) {
     return acl == nullptr || acl->check(subject_of(c), access, topic).allowed;
   };
-  return !c.access.is_claim() && allows(c.access.acl.get()) && allows(c.access.token_acl());
+  return !c.access.is_claim() && allows(c.access.acl.get()) && allows(c.access.token_acl()) &&
+         find_role_denial(c, access, topic).empty();
 }
 
 bool is_gateway_of(const Connection& c, BytesView device) {

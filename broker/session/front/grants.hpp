@@ -17,6 +17,8 @@
 
 namespace naru::broker {
 
+struct TokenRole;
+
 // What acl_http_url has said.
 struct KnownRight {
   Bytes topic;
@@ -29,8 +31,9 @@ struct KnownRight {
 
 // What a token or the operator's service lets it do.
 struct Grants {
-  std::shared_ptr<const Acl> token_acl;  // Beside that of its listener: both have to allow.
-  WallMillis end_at = 0;                 // When its token expires; 0: never.
+  std::shared_ptr<const Acl> token_acl;         // Beside that of its listener: both have to allow.
+  WallMillis end_at = 0;                        // When its token expires; 0: never.
+  std::shared_ptr<const TokenRole> role_limit;  // As in Admission.
   std::vector<KnownRight> known;
   std::unique_ptr<PolicyValues> values;  // None: its credentials say nothing that patterns name.
   std::unique_ptr<DeviceCredential> device;  // Null unless it has one of the device CA.
