@@ -21,10 +21,11 @@ constexpr Seconds stall_check_interval{5};
 
 }  // namespace
 
-HttpChannel::HttpChannel(Socket socket, std::shared_ptr<const TlsContext> tls)
+HttpChannel::HttpChannel(Socket socket, std::shared_ptr<const TlsContext> tls,
+                         const DeviceCredentials* devices)
     : socket_(std::move(socket)),
       deadline_(socket_.get_executor()),
-      tls_(tls ? std::make_unique<TlsStream>(std::move(tls)) : nullptr) {}
+      tls_(tls ? std::make_unique<TlsStream>(std::move(tls), devices) : nullptr) {}
 
 void HttpChannel::set_deadline(Duration from_now) {
   stall_.reset();
@@ -169,7 +170,7 @@ Duration HttpChannel::input_age() {
 }
 
 bool HttpChannel::is_revoked_by(const TlsContext& reloaded) const {
-  return tls_ && tls_->is_revoked_by(reloaded);
+  return tls_ && (tls_->is_revoked_by(reloaded) || tls_->has_withdrawn_certificate());
 }
 
 std::string HttpChannel::handshake_failure() const {

@@ -22,8 +22,9 @@ class HttpChannel : public std::enable_shared_from_this<HttpChannel> {
  public:
   using Socket = boost::asio::generic::stream_protocol::socket;
 
-  // `tls` is null for plain HTTP.
-  HttpChannel(Socket socket, std::shared_ptr<const TlsContext> tls);
+  // `tls` is null for plain HTTP. `devices` is as in TlsStream.
+  HttpChannel(Socket socket, std::shared_ptr<const TlsContext> tls,
+              const DeviceCredentials* devices = nullptr);
 
   // A channel has one deadline, which each of these three calls replaces.
   void set_deadline(Duration from_now);
@@ -50,6 +51,7 @@ class HttpChannel : public std::enable_shared_from_this<HttpChannel> {
   // Returns when the request whose header was just read reached this machine. The first call also
   // counts the time that the TLS handshake lay unread, since the peer could not send before it.
   Instant take_arrival();
+  // Returns true if that context or the device registry has revoked the client's certificate.
   bool is_revoked_by(const TlsContext& reloaded) const;
   // Returns OpenSSL's reason, or an empty string.
   std::string handshake_failure() const;

@@ -234,7 +234,7 @@ void HttpServer::Acceptor::admit(const Ref& self, HttpChannel::Socket socket) {
   }
   boost::system::error_code ignored;  // A Unix socket has no such option.
   socket.set_option(asio::ip::tcp::no_delay{true}, ignored);
-  connection->channel = std::make_shared<HttpChannel>(std::move(socket), tls());
+  connection->channel = std::make_shared<HttpChannel>(std::move(socket), tls(), public_.devices);
   connections_.push_back(connection);
   asio::co_spawn(socket_.get_executor(), serve(self, connection), asio::detached);
 }

@@ -19,6 +19,7 @@
 
 namespace naru::broker {
 
+class DeviceCredentials;
 class TlsContext;
 
 // A socket that clients without any permission can reach.
@@ -28,7 +29,8 @@ struct PublicSocket {
   std::function<std::shared_ptr<const TlsContext>()> tls;  // The context in force, or null.
   Screen screen;
   transport::TrustedProxies trusted_proxies{};
-  std::vector<Bytes> origins{};  // Of the web apps that may call it.
+  std::vector<Bytes> origins{};                // Of the web apps that may call it.
+  const DeviceCredentials* devices = nullptr;  // Null without a device CA.
 };
 
 class HttpServer {

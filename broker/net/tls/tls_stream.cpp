@@ -104,6 +104,14 @@ bool TlsStream::is_withdrawn(X509* certificate) const {
   return credential && !credential->is_active;
 }
 
+bool TlsStream::has_withdrawn_certificate() const {
+  if (devices_ == nullptr) return false;
+  const PeerCertificate shown = certificate();
+  if (!shown) return false;
+  const auto credential = devices_->find_certificate(shown.get());
+  return credential ? !credential->is_active : is_pinned_;
+}
+
 void TlsStream::fail(std::string why) {
   state_ = State::failed;
   failure_ = std::move(why);

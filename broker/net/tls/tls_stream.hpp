@@ -69,6 +69,8 @@ class TlsStream {
 
   // Returns true if the certificate is one of the device CA that is revoked or not registered.
   bool is_withdrawn(X509* certificate) const;
+  // Returns true if the registry has revoked or removed the client's certificate.
+  bool has_withdrawn_certificate() const;
   // Returns true if only the registry vouches for the client's certificate. Such a session is not
   // resumed: once the registry has forgotten the certificate, it would pass for a verified one.
   bool is_pinned() const { return is_pinned_; }
