@@ -1,25 +1,13 @@
 // broker/api/api_guard.cpp
 #include "broker/api/api_guard.hpp"
 
-#include <strings.h>
-
 #include "broker/api/call/control.hpp"
 #include "storage/base/log.hpp"
-#include "storage/base/options.hpp"
 
 namespace naru::broker {
 namespace {
 
 constexpr TokenBucket::Rate failed_logins_per_second = 10;
-
-// Returns an empty string unless the header has the scheme Bearer, in any case.
-BytesView bearer_credential(BytesView header) {
-  constexpr BytesView scheme = "Bearer ";
-  const bool is_bearer =
-      header.size() > scheme.size() &&
-      ::strcasecmp(Bytes{header.substr(0, scheme.size())}.c_str(), "Bearer ") == 0;
-  return is_bearer ? trim(header.substr(scheme.size())) : BytesView{};
-}
 
 TokenBucket& refilled(std::optional<TokenBucket>& bucket, TokenBucket::Rate rate) {
   const Instant now = SystemClock{}.now();

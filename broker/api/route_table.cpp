@@ -548,6 +548,7 @@ constexpr auto rows = std::to_array<RouteRow>({
    {.key = record_set}},
   {"PUT", "v1/internal/flapping-bans/{client_id}", store_flapping_ban, Role::peer, {}, "",
    {.key = record_set}},
+  {"PUT", "v1/internal/logouts/{id}", store_logout, Role::peer, {}, "", {.key = record_set}},
   {"POST", "v1/internal/balance", answer_balance_peer, Role::peer, {}},
   {"POST", "v1/internal/traces/{client_id}/{id}", answer_trace_peer, Role::peer, {},
    "step remaining_ms payload_bytes"},

@@ -14,5 +14,7 @@ namespace naru::feature {
 inline constexpr Feature one_behaviour{6, "ignoring a recorded behaviour"};
 // At version 5 a leader delivers commands to a held client that is connected to another node.
 inline constexpr Feature reply_paths{6, "reporting a held client to another node"};
+// At version 5 a logout only revokes the refresh token, and the JWT is valid until it expires.
+inline constexpr Feature logouts{6, "ending a login's token"};
 
 }  // namespace naru::feature

@@ -1,13 +1,13 @@
 // broker/api/access/authenticator.cpp
 #include "broker/api/access/authenticator.hpp"
 
-#include <nlohmann/json.hpp>
+#include <strings.h>
 
-#include "broker/auth/claim_path.hpp"
+#include "broker/api/access/logout_record.hpp"
 #include "broker/net/aws/sigv4.hpp"
 #include "broker/text/digest.hpp"
 #include "broker/text/percent.hpp"
-#include "broker/text/take_until.hpp"
+#include "storage/base/options.hpp"
 
 namespace naru::broker {
 namespace {
@@ -16,64 +16,36 @@ constexpr std::size_t subject_bytes_max = 200;  // With its prefix it is a key o
 
 Error wrong_credential(Bytes text) { return {Errc::refused, std::move(text)}; }
 
-Role mapped_role(BytesView value, const std::vector<std::string>& role_map) {
-  if (role_map.empty()) return parse_role(value).value_or(Role::none);
-  Role highest = Role::none;
-  for (const std::string& line : role_map) {
-    const RoleMapping mapping = split_role_mapping(line);
-    if (mapping.value != value) continue;
-    highest = std::max(highest, parse_role(mapping.role).value_or(Role::none));
-  }
-  return highest;
+Error records_not_read() {
+  return {Errc::unavailable,
+          "this node has not read the tokens from its cluster yet; try again, or use another node"};
 }
 
-// Only scopes are separated by spaces (RFC 6749, 3.3). The group "former admin" is not "admin".
-Role role_in(const Json& value, const ApiClaimOptions& options) {
-  if (!value.is_string()) return Role::none;
-  BytesView text = value.get_ref<const Bytes&>();
-  if (options.jwt_role_claim != "scope" && options.jwt_role_claim != "scp") {
-    return mapped_role(text, options.jwt_role_map);
-  }
-  Role highest = Role::none;
-  while (!text.empty()) {
-    highest = std::max(highest, mapped_role(take_until(text, ' '), options.jwt_role_map));
-  }
-  return highest;
-}
-
-// Reads the role and the device pattern from the verified claims of a JWT.
-Result<Principal> principal_of_claims(BytesView claims, BytesView user,
-                                      const ApiClaimOptions& options) {
-  const Json object = parse_json(claims).value_or(Json{});
-  if (!object.is_object()) return wrong_credential("JWT claims are not a JSON object");
-  if (user.size() > subject_bytes_max) {
+Result<Principal> principal_of_jwt(const TokenCheck::Verdict& verdict, const TokenRule& rule) {
+  if (verdict.user.size() > subject_bytes_max) {
     return wrong_credential("the user name in the JWT is longer than 200 bytes");
   }
-  Principal principal{"jwt:" + Bytes{user}, Role::none, {}};
-  if (const Json* const roles = find_claim(object, options.jwt_role_claim)) {
-    principal.role = role_in(*roles, options);
-    if (roles->is_array()) {
-      for (const Json& each : *roles)
-        principal.role = std::max(principal.role, role_in(each, options));
-    }
+  const TokenRole& granted = verdict.role;
+  if (granted.has_invalid_pattern) {
+    return wrong_credential("JWT claim '" + devices_claim_of(rule.api) +
+                            "' is not a device pattern, such as 'car-*'");
   }
-  const bool needs_pattern = !options.jwt_devices_claim.empty();
-  const Bytes name = needs_pattern ? options.jwt_devices_claim : "naru_devices";
-  const Json* const devices = find_claim(object, name);
-  if (devices == nullptr) {
-    principal.has_no_devices = needs_pattern;
-    return principal;
-  }
-  if (devices->is_string()) principal.devices = devices->get<Bytes>();
-  if (!is_device_pattern(principal.devices)) {
-    return wrong_credential("JWT claim '" + name + "' is not a device pattern, such as 'car-*'");
-  }
-  // Every token then has a pattern, and some must be able to make calls about the whole fleet.
-  if (needs_pattern && principal.devices == "*") principal.devices.clear();
-  return principal;
+  return Principal{.name = "jwt:" + verdict.user,
+                   .role = granted.role,
+                   .devices = granted.devices,
+                   .has_no_devices = granted.has_no_devices,
+                   .valid_until = verdict.ends_at};
 }
 
 }  // namespace
+
+BytesView bearer_credential(BytesView header) {
+  constexpr BytesView scheme = "Bearer ";
+  const bool is_bearer =
+      header.size() > scheme.size() &&
+      ::strcasecmp(Bytes{header.substr(0, scheme.size())}.c_str(), "Bearer ") == 0;
+  return is_bearer ? trim(header.substr(scheme.size())) : BytesView{};
+}
 
 Result<Principal> Authenticator::authenticate(BytesView credential, WallMillis now,
                                               bool may_verify) {
@@ -83,11 +55,7 @@ Result<Principal> Authenticator::authenticate(BytesView credential, WallMillis n
 }
 
 Result<void> Authenticator::index_tokens() {
-  if (!mirror_.records()) {
-    return Error{Errc::unavailable,
-                 "this node has not read the tokens from its cluster yet; try again, or use "
-                 "another node"};
-  }
+  if (!mirror_.records()) return records_not_read();
   const storage::Definitions& records = *mirror_.records();
   std::vector<ApiToken> added;
   records.each_change_since(indexed_, [&](const Bytes& key, const Bytes* json) {
@@ -165,6 +133,17 @@ bool Authenticator::lacks_key(BytesView token, WallMillis now) const {
 
 Result<Principal> Authenticator::check_jwt(BytesView token, WallMillis now, bool may_verify) {
   const TokenCheck check = jwt_.check(token);
+  Result<Principal> principal = verify_jwt(check, token, now, may_verify);
+  if (!principal || !check.rule().is_for_staff) return principal;
+  if (!mirror_.records()) return records_not_read();
+  if (mirror_.records()->contains(storage::definition_key(logout_kind, logout_name_of(token))))
+    return wrong_credential("this login has ended with a logout; sign in again");
+  principal->is_stale = mirror_.is_stale();
+  return principal;
+}
+
+Result<Principal> Authenticator::verify_jwt(const TokenCheck& check, BytesView token,
+                                            WallMillis now, bool may_verify) {
   if (!check.is_on()) {
     return wrong_credential("this listener accepts no JWTs; set jwt_jwks_url or jwt_key_file");
   }
@@ -181,12 +160,8 @@ Result<Principal> Authenticator::check_jwt(BytesView token, WallMillis now, bool
   if (verdict.why != nullptr) {
     return Error{verdict.lacks_keys ? Errc::unavailable : Errc::refused, verdict.why};
   }
-  TokenParts parts;
-  decode_token(token, parts);
-  auto principal = principal_of_claims(parts.claims, verdict.user, options);
-  if (!principal) return principal;
-  principal->valid_until = verdict.ends_at;
-  verified_.put(digest) = {*principal, verdict.proof, options};
+  auto principal = principal_of_jwt(verdict, check.rule());
+  if (principal) verified_.put(digest) = {*principal, verdict.proof, options};
   return principal;
 }
 

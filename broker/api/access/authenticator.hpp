@@ -29,6 +29,9 @@ struct Principal {
   WallMillis valid_until = 0;  // Of a JWT.
 };
 
+// Returns an empty string unless the header has the scheme Bearer, in any case.
+BytesView bearer_credential(BytesView header);
+
 class Authenticator {
  public:
   struct JwtSource {
@@ -61,6 +64,9 @@ class Authenticator {
   Result<Principal> principal_of(const ApiToken& token, WallMillis now) const;
   Result<Principal> check_token(BytesView secret, WallMillis now);
   Result<Principal> check_jwt(BytesView token, WallMillis now, bool may_verify);
+  // Does not consider logouts.
+  Result<Principal> verify_jwt(const TokenCheck& check, BytesView token, WallMillis now,
+                               bool may_verify);
 
   const RecordMirror& mirror_;
   JwtSource jwt_;

@@ -2,6 +2,7 @@
 #include "broker/api/access/token_keeper.hpp"
 
 #include "broker/api/access/api_token.hpp"
+#include "broker/api/access/logout_record.hpp"
 #include "broker/api/call/control.hpp"
 #include "broker/api/records/record_calls.hpp"
 
@@ -16,15 +17,22 @@ bool is_token_overdue(BytesView name, BytesView record, WallMillis now) {
   return token && token->expires_at != 0 && token->expires_at + expired_token_retention <= now;
 }
 
-std::vector<Bytes> find_overdue_tokens(const storage::Definitions& records, WallMillis now) {
-  const Bytes prefix = Bytes{token_kind} + '/';
+bool is_logout_overdue(BytesView /*name*/, BytesView record, WallMillis now) {
+  const std::optional<WallMillis> expires_at = decode_logout(record);
+  return expires_at && *expires_at <= now;
+}
+
+awaitable<void> delete_overdue(Control* control, const storage::Definitions* records,
+                               BytesView kind, bool (*is_overdue)(BytesView, BytesView, WallMillis),
+                               WallMillis now) {
   std::vector<Bytes> names;
-  for (auto at = records.lower_bound(prefix); at != records.end() && at->first.starts_with(prefix);
-       ++at) {
-    Bytes name = at->first.substr(prefix.size());
-    if (is_token_overdue(name, at->second, now)) names.push_back(std::move(name));
-  }
-  return names;
+  storage::each_definition(*records, kind, [&](const Bytes& name, BytesView record) {
+    if (is_overdue(name, record, now)) names.push_back(name);
+  });
+  return delete_expired_records(control, Bytes{kind}, std::move(names),
+                                [is_overdue, now](const RecordSet::Entry& entry) {
+                                  return is_overdue(entry.name, entry.value, now);
+                                });
 }
 
 }  // namespace
@@ -38,12 +46,12 @@ awaitable<void> TokenKeeper::run() {
   const WallMillis wall = control_.wall();
   const WallMillis now = std::min(std::exchange(last_wall_, wall), wall);
   if (control_.home_elsewhere(RecordSet::key) != 0) co_return;
-  auto deleting = delete_expired_records(&control_, Bytes{token_kind},
-                                         find_overdue_tokens(*mirror_.records(), now),
-                                         [now](const RecordSet::Entry& entry) {
-                                           return is_token_overdue(entry.name, entry.value, now);
-                                         });
-  co_await std::move(deleting);
+  auto tokens =
+      delete_overdue(&control_, mirror_.records().get(), token_kind, is_token_overdue, now);
+  co_await std::move(tokens);
+  auto logouts =
+      delete_overdue(&control_, mirror_.records().get(), logout_kind, is_logout_overdue, now);
+  co_await std::move(logouts);
 }
 
 }  // namespace naru::broker

@@ -1,7 +1,8 @@
 // broker/api/access/token_keeper.hpp
 //
 // TokenKeeper deletes a token a day after its expiry. Until then, its holder is told that it has
-// expired. Two rounds, an hour apart, must agree, so a clock that is briefly wrong deletes nothing.
+// expired. It deletes a logout once its JWT has expired. Two rounds, an hour apart, must agree, so
+// a clock that is briefly wrong deletes nothing.
 //
 // Used on shard 0. Owned by ApiEndpoint. It acts only on the leader of the record set.
 #pragma once

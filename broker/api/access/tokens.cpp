@@ -1,10 +1,11 @@
 // broker/api/access/tokens.cpp
 //
-// The routes of API tokens. They run on the node that leads the record set.
+// The routes of API tokens and logouts. They run on the node that leads the record set.
 #include <nlohmann/json.hpp>
 
 #include "broker/api/access/api_token.hpp"
 #include "broker/api/access/limited_token_feed.hpp"
+#include "broker/api/access/logout_record.hpp"
 #include "broker/api/access/token_routes.hpp"
 #include "broker/api/call/control.hpp"
 #include "broker/api/commands/campaign_runner.hpp"
@@ -141,6 +142,23 @@ Answer revoke_token(Call call) {
                                      : cancel_open_work(call, sender, &answer);
   co_await std::move(following);
   co_return reply(answer);
+}
+
+// PUT /v1/internal/logouts/NAME
+Answer store_logout(Call call) {
+  if (!decode_logout(call.request.body))
+    co_return refuse(400, "the record of the logout is malformed");
+  std::size_t count = 0;
+  if (const auto& records = call.mirror->records())
+    storage::each_definition(*records, logout_kind, [&count](BytesView, BytesView) { ++count; });
+  if (count >= logouts_max) {
+    co_return refuse(507, "the broker has " + std::to_string(logouts_max) +
+                              " logouts; shorten the lifetime of tokens at the identity provider");
+  }
+  RecordSet::Change change{Bytes{logout_kind}, call.request.path[3], call.request.body,
+                           std::nullopt};
+  Answer changing = change_token(std::move(call), std::move(change), Json::object(), 200);
+  co_return co_await std::move(changing);
 }
 
 // GET /v1/identity

@@ -5,9 +5,14 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/access/logout_record.hpp"
+#include "broker/api/access/token_routes.hpp"
+#include "broker/api/call/lane_calls.hpp"
+#include "broker/api/records/record_calls.hpp"
 #include "broker/net/http/reply.hpp"
 #include "broker/text/digest.hpp"
 #include "storage/base/base64.hpp"
+#include "storage/base/features_6.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -17,6 +22,7 @@ constexpr std::size_t login_bytes_max = std::size_t{32} * 1'024;
 constexpr TokenBucket::Rate login_requests_per_second = 10;
 constexpr Millis provider_timeout{5'000};
 constexpr std::uint64_t new_key_seconds = 12;  // KeySetFetcher asks at most every 10 s.
+constexpr std::uint64_t logout_seconds = 10;
 
 Bytes random_word() { return encode_base64url(random_bytes(32)); }
 
@@ -203,22 +209,58 @@ awaitable<HttpResponse> StaffLogin::refresh(const HttpRequest* request,
   co_return co_await std::move(granting);
 }
 
+// It continues if the browser leaves, as when the person closes the tab right after the logout.
+awaitable<Result<void>> StaffLogin::end_token(Bytes token) {
+  if (!authenticator_.is_of_staff(token))
+    co_return Error{Errc::refused, "the request has no bearer token of a staff login"};
+  auto verifying = verify(token);
+  const Result<Principal> principal = co_await std::move(verifying);
+  if (!principal && principal.error().code == Errc::unavailable) co_return principal.error();
+  if (!principal && authenticator_.lacks_key(token, control_.wall()))
+    co_return principal.error();  // Another node may have the key.
+  if (!principal || !has_access(*principal)) co_return Result<void>{};
+  if (auto fits = require_feature(control_.format().version, feature::logouts); !fits)
+    co_return fits;
+  Call call{&control_,
+            make_request("PUT", write_path({"v1", "internal", "logouts", logout_name_of(token)}),
+                         encode_logout(principal->valid_until), logout_seconds),
+            &mirror_};
+  Answer storing = call_lane(std::move(call), Bytes{RecordSet::key}, store_logout);
+  const HttpResponse response = co_await std::move(storing);
+  if (response.status == 200) co_return Result<void>{};
+  co_return Error{Errc::unavailable,
+                  parse_json(response.body).value_or(Json::object()).value("error", "")};
+}
+
+awaitable<bool> StaffLogin::revoke(const ProviderMetadata* provider, Bytes refresh_token) {
+  if (refresh_token.empty() || provider->revocation_endpoint.empty()) co_return false;
+  Bytes form = encode_form({{"token", refresh_token}, {"token_type_hint", "refresh_token"}});
+  auto posting = post_form(provider->revocation_endpoint, std::move(form));
+  const Result<HttpAnswer> answer = co_await std::move(posting);
+  if (answer && answer->status == 200) co_return true;
+  log(Severity::warning, "login_not_revoked",
+      {{"reason", answer ? "status " + std::to_string(answer->status) : answer.error().text}});
+  co_return false;
+}
+
+// The token is in a header, because a node of release 0.5.0 refuses a body with another field.
 awaitable<HttpResponse> StaffLogin::end(const HttpRequest* request,
                                         const ProviderMetadata* provider) {
   JsonFields fields{request->body, "refresh_token", R"({"refresh_token":"..."})"};
-  const Bytes token = required_text(fields, "refresh_token");
+  Bytes refresh_token = fields.text("refresh_token").value_or("");
+  const Bytes token{bearer_credential(request->authorization)};
+  fields.require(!token.empty() || !refresh_token.empty(),
+                 "a bearer token or refresh_token is required");
   if (const auto& error = fields.error()) co_return refuse(*error);
+  auto ending = end_token(token);
+  const Result<void> ended = co_await std::move(ending);
   Json body = Json::object();
-  body["revoked"] = false;
-  if (provider->revocation_endpoint.empty()) co_return reply(body);
-  Bytes form = encode_form({{"token", token}, {"token_type_hint", "refresh_token"}});
-  auto posting = post_form(provider->revocation_endpoint, std::move(form));
-  const Result<HttpAnswer> answer = co_await std::move(posting);
-  const bool is_revoked = answer && answer->status == 200;
-  if (!is_revoked) {
-    log(Severity::warning, "login_not_revoked",
-        {{"reason", answer ? "status " + std::to_string(answer->status) : answer.error().text}});
-  }
+  body["ended"] = static_cast<bool>(ended);
+  if (!ended) body["reason"] = ended.error().text;
+  if (!ended && authenticator_.is_of_staff(token))
+    log(Severity::warning, "login_not_revoked", {{"reason", ended.error().text}});
+  auto revoking = revoke(provider, std::move(refresh_token));
+  const bool is_revoked = co_await std::move(revoking);
   body["revoked"] = is_revoked;
   co_return reply(body);
 }

@@ -6,7 +6,7 @@
 //   POST /login/start     returns the provider's page, with a new state, nonce and PKCE verifier
 //   POST /login/finish    exchanges the code, checks the ID token, and returns a credential
 //   POST /login/refresh   returns the next credential
-//   POST /login/end       revokes the refresh token
+//   POST /login/end       ends the bearer token on all nodes, and revokes the refresh token
 //
 // The credential is the provider's own JWT, which the Authenticator checks like any other. The
 // browser keeps everything else between two requests, so a login needs no particular node.
@@ -29,10 +29,11 @@ class StaffLogin {
  public:
   using ProviderSource = std::function<Result<ProviderMetadata>()>;
 
-  // The control and the caller must outlive it.
-  StaffLogin(const Control& control, LoginConfig config, ProviderSource provider,
+  // The control, the mirror and the caller must outlive it.
+  StaffLogin(Control& control, RecordMirror& mirror, LoginConfig config, ProviderSource provider,
              Authenticator authenticator, HttpCaller& caller)
       : control_(control),
+        mirror_(mirror),
         config_(std::move(config)),
         provider_(std::move(provider)),
         authenticator_(std::move(authenticator)),
@@ -56,8 +57,13 @@ class StaffLogin {
   // Waits for the provider's keys if the token may be signed with a new one.
   awaitable<Result<Principal>> verify(Bytes token);
   awaitable<HttpResponse> grant(IssuedTokens tokens);
+  // Succeeds if the token gives no access afterwards.
+  awaitable<Result<void>> end_token(Bytes token);
+  // Returns true if the provider has revoked it.
+  awaitable<bool> revoke(const ProviderMetadata* provider, Bytes refresh_token);
 
-  const Control& control_;
+  Control& control_;
+  RecordMirror& mirror_;
   const LoginConfig config_;
   ProviderSource provider_;
   Authenticator authenticator_;

@@ -31,7 +31,8 @@ Screen screen_of(const Config& config, std::shared_ptr<ApiGuard> guard) {
   };
 }
 
-PublicSocket public_socket(const Config& config, const OpenListener& open, Screen screen) {
+PublicSocket public_socket(const Config& config, const OpenListener& open, const NodeGate& gate,
+                           Screen screen) {
   const std::int64_t limit = open.listener->max_connections;
   const ListenerConfig& listener_config = config.listeners.at(open.listener->number);
   const std::size_t usual =
@@ -41,7 +42,8 @@ PublicSocket public_socket(const Config& config, const OpenListener& open, Scree
           [listener = open.listener] { return listener->tls(); },
           std::move(screen),
           open.listener->trusted_proxies,
-          listener_config.api_origin};
+          listener_config.api_origin,
+          gate.device_registry().get()};
 }
 
 }  // namespace
@@ -65,7 +67,7 @@ void ApiEndpoint::serve(const Config& config, const OpenListener& open, Control&
     static const SystemClock clock;
     if (!provider_caller_) provider_caller_ = std::make_unique<HttpCaller>(clock);
     const auto login = std::make_shared<StaffLogin>(
-        control, config, [gate = gate_] { return gate->provider(); },
+        control, *mirror_, config, [gate = gate_] { return gate->provider(); },
         authenticator_of(open.listener->number), *provider_caller_);
     screen = [login, next = std::move(screen)](HttpRequest& request) {
       return StaffLogin::has(request.path) ? login->screen(request) : next(request);
@@ -76,7 +78,8 @@ void ApiEndpoint::serve(const Config& config, const OpenListener& open, Control&
     };
   }
   servers_.push_back(std::make_unique<HttpServer>(
-      first_->context(), public_socket(config, open, std::move(screen)), handler, body_kind_of));
+      first_->context(), public_socket(config, open, *gate_, std::move(screen)), handler,
+      body_kind_of));
 }
 
 Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenListener>& listeners,
@@ -119,7 +122,7 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
   for (const OpenListener& open : listeners) {
     const ListenerNumber number = open.listener->number;
     if (config.listeners.at(number).serves_firmware())
-      downloads.push_back(public_socket(config, open, nullptr));
+      downloads.push_back(public_socket(config, open, gate, nullptr));
     if (!config.listeners.at(number).is_api()) continue;
     std::shared_ptr<ApiGuard>& guard = guards[number];
     if (!guard) {

@@ -1,5 +1,6 @@
 """`naru ca`: the CA's files, issuing, importing, listing and revoking."""
 
+import contextlib
 import hashlib
 import json
 import os
@@ -13,7 +14,7 @@ import pytest
 from certificates import Authority, openssl
 from cluster_actions import naru
 from device_ca import set_template
-from http_api import audit_records, run_naru
+from http_api import ApiClient, audit_records, create_token, run_naru
 from narud_server import let_pass, narud_binary
 from raw_mqtt import let_quiet
 
@@ -116,6 +117,31 @@ def test_a_revocation_ends_the_connection_and_its_tls_session(broker, ca, unique
     for each in (session, None):
         ca.expect_rejected(broker, context=context, session=each)
     assert let_quiet(bystander) == []
+
+
+def test_an_api_listener_rejects_a_revoked_certificate(start_broker, ca):
+    broker = start_broker(
+        f"{ca.settings()}certfile {ca.server[0]}\nkeyfile {ca.server[1]}\n"
+        f"cafile {ca.home}/ca.crt\nrequire_certificate true\n"
+    )
+    token = create_token(broker, "viewer")
+
+    def client(name):
+        context = ca.authority.context(ca.issue(broker, name))
+        context.check_hostname = False
+        return ApiClient(broker, token, context)
+
+    stolen, other = client("stolen"), client("other")
+    with contextlib.closing(stolen.connection()) as kept:
+        stolen.send(kept, "GET", "/v1/identity")
+        stolen.receive(kept).expect(200)
+        naru(broker, "ca", "revoke", "stolen")
+        stolen.send(kept, "GET", "/v1/identity")
+        with pytest.raises(OSError):
+            stolen.receive(kept)
+    with pytest.raises(OSError):
+        stolen.get("/v1/identity")
+    other.get("/v1/identity").expect(200)
 
 
 def test_one_certificate_of_a_device_can_be_revoked(broker, ca, unique):
