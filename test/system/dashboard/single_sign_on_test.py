@@ -85,10 +85,36 @@ def test_a_person_signs_in_works_and_logs_out(open_site):
     with page.expect_response("**/login/end"):
         page.get_by_title("Log out").click()
     assert page.evaluate(STORED) is None
+    assert person.get("/v1/identity").status == 401
     assert post(f"{tab.url}/login/refresh", {"refresh_token": login["refresh_token"]})[0] == 401
     tab.screenshot("login")
     page.get_by_role("button", name="Sign in").press("Enter")
     expect(page.get_by_placeholder("Enter any login")).to_be_visible()
+
+
+def test_a_logout_also_ends_the_token_before_the_last_renewal(open_site):
+    tab = open_site()
+    page = sign_in(tab)
+    expect_signed_in(tab)
+    first = page.evaluate(STORED)["token"]
+    page.evaluate(
+        f"sessionStorage.setItem('naru.login', JSON.stringify({{...{STORED}, renew_at: 0}}))"
+    )
+    let_pass(1)  # A token of the same second would be the same token.
+    page.reload()
+    wait_until(lambda: page.evaluate(STORED)["token"] != first, 60, "a new token")
+    copies = [ApiClient(tab.broker, each) for each in (first, page.evaluate(STORED)["token"])]
+    assert [each.get("/v1/identity").status for each in copies] == [200, 200]
+    page.get_by_title("Log out").click()
+    wait_until(lambda: all(each.get("/v1/identity").status == 401 for each in copies))
+
+
+def test_a_logout_says_if_the_token_stays_valid(open_site):
+    tab = open_site("max_format_version 5")
+    page = sign_in(tab)
+    expect_signed_in(tab)
+    page.get_by_title("Log out").click()
+    expect(page.get_by_text("your token stays valid until it expires")).to_be_visible()
 
 
 def test_a_login_outlasts_its_token_until_the_provider_refuses(open_site, provider):

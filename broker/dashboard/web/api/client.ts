@@ -94,12 +94,13 @@ async function open(url: string, init: RequestInit, accept: string): Promise<Res
 }
 
 /** Calls a step of the single sign-on, which needs no token. It may wait for the provider. */
-export async function callLogin<T>(step: string, body: object): Promise<T> {
+export async function callLogin<T>(step: string, body: object, more: RequestInit = {}): Promise<T> {
   const signal = AbortSignal.timeout(2 * TIMEOUT_MS);
   const response = await send(`login/${step}`, {
     method: "POST",
     body: JSON.stringify(body),
     signal,
+    ...more,
   });
   if (!response.ok) throw await errorOf(response);
   return (await response.json()) as T;

@@ -21,6 +21,8 @@ interface Grant {
 
 interface StoredLogin extends Grant {
   renew_at: number;
+  /** This token and those that it has replaced, while they are valid. A logout ends them all. */
+  issued?: { token: string; until: number }[];
 }
 
 /** What a tab must remember while it is at the provider. */
@@ -48,8 +50,15 @@ function read<T>(storage: Storage, key: string): T | null {
   }
 }
 
-function store(storage: Storage, grant: Grant): StoredLogin {
-  const login = { ...grant, renew_at: Date.now() + 0.75 * grant.expires_in_ms };
+function store(
+  storage: Storage,
+  grant: Grant,
+  old = read<StoredLogin>(storage, LOGIN),
+): StoredLogin {
+  const now = Date.now();
+  const issued = (old?.issued ?? []).filter((each) => each.until > now);
+  issued.push({ token: grant.token, until: now + grant.expires_in_ms });
+  const login = { ...grant, renew_at: now + 0.75 * grant.expires_in_ms, issued };
   storage.setItem(LOGIN, JSON.stringify(login));
   return login;
 }
@@ -113,8 +122,10 @@ export async function finishLogin(): Promise<void> {
     redirect_uri: redirectUri(),
   });
   localStorage.removeItem(ASK_AGAIN);
+  const storage = attempt.remember ? localStorage : sessionStorage;
+  const old = read<StoredLogin>(storage, LOGIN); // As of the step before the consent.
   forgetLogin();
-  store(attempt.remember ? localStorage : sessionStorage, grant);
+  store(storage, grant, old);
   if (grant.refresh_token === "" && attempt.can_add_offline) {
     await goToProvider(attempt.remember, true);
     await new Promise(() => {}); // The page is being left.
@@ -174,16 +185,41 @@ export function resumeLogin(onNewRole: () => void): void {
   renewer.set(own);
 }
 
-/** Forgets the login of this tab, if it is one, and revokes it at the provider. */
-export function endLogin(): void {
+/** Returns why the token is still valid, or an empty string. The call outlasts the tab. */
+async function endToken(bearer: string, refresh_token?: string): Promise<string> {
+  const more = { headers: { Authorization: `Bearer ${bearer}` }, keepalive: true };
+  try {
+    const answer = await callLogin<{ ended?: boolean; reason?: string }>(
+      "end",
+      { refresh_token },
+      more,
+    );
+    return answer.ended ? "" : (answer.reason ?? "the node runs an earlier release");
+  } catch (error) {
+    return error instanceof Error ? error.message : String(error);
+  }
+}
+
+/**
+ * Forgets the login of this tab, if it is one, and ends it at the broker and the provider. Returns
+ * why a token of it is still valid, or an empty string.
+ */
+export async function endLogin(): Promise<string> {
   const storage = renewer.value && storageOfLogin();
   renewer.set(null);
-  if (!storage) return;
-  const refreshToken = read<StoredLogin>(storage, LOGIN)?.refresh_token;
+  if (!storage) return "";
+  const login = read<StoredLogin>(storage, LOGIN);
   storage.removeItem(LOGIN);
-  if (!refreshToken) return;
-  tabs.postMessage({ replaces: refreshToken } satisfies News);
-  callLogin("end", { refresh_token: refreshToken }).catch(() => {});
+  if (!login) return "";
+  if (login.refresh_token) tabs.postMessage({ replaces: login.refresh_token } satisfies News);
+  const earlier = (login.issued ?? []).filter(
+    (each) => each.token !== login.token && each.until > Date.now(),
+  );
+  const faults = await Promise.all([
+    endToken(login.token, login.refresh_token),
+    ...earlier.map((each) => endToken(each.token)),
+  ]);
+  return faults.find(Boolean) ?? "";
 }
 
 tabs.onmessage = ({ data: { replaces, grant } }: MessageEvent<News>) => {

@@ -71,11 +71,15 @@ export async function logInAsStaff(): Promise<void> {
 
 export function logOut(): void {
   if (renewer.value) askForPersonNextTime();
+  void endLogin().then((fault) => {
+    if (!fault || token.value) return;
+    rejection.set(`You have logged out, but your token stays valid until it expires: ${fault}`);
+  });
   endSession();
 }
 
 function endSession(): void {
-  endLogin();
+  void endLogin();
   for (const storage of [localStorage, sessionStorage]) {
     if (storage.getItem(KEY) === token.value) storage.removeItem(KEY);
   }
