@@ -40,12 +40,11 @@ WallMillis find_awake_time(ShardCore& core, LaneState& lane, BytesView device,
 }
 
 // A leader that has not seen the success believes the state, if a report has followed the success.
-BytesView find_arrived_version(ShardCore& core, const CommandRow& command, WallMillis succeeded_at,
+BytesView find_arrived_version(ShardCore& core, const CommandRow& command,
+                               const FirmwareImage& image, WallMillis succeeded_at,
                                const DeviceState& state) {
-  const std::optional<FirmwareImage> image = image_of(command);
-  if (!image) return {};
   return core.firmware().versions().follow(
-      command, state.last_report_at() > succeeded_at ? find_version(state.reported, image->version)
+      command, state.last_report_at() > succeeded_at ? find_version(state.reported, image.version)
                                                      : BytesView{});
 }
 
@@ -66,11 +65,13 @@ JudgedDevice judge_own_device(ShardCore& core, BytesView device, const RolloutQu
                                  .tags_row = lane.devices().find({DeviceRowKind::tags, device}),
                                  .reported_at = state.last_report_at()};
   const std::vector<CommandRow> later = find_later_commands(lane.ledger(), command);
-  const BytesView version =
-      succeeded_at ? find_arrived_version(core, *command, *succeeded_at, state) : BytesView{};
-  JudgedDevice judged{judge_device({command, is_online, state.reported, context, later, version},
-                                   question.rule, core.lanes().context().wall),
-                      is_online, find_awake_time(core, lane, device, command),
+  DeviceEvidence evidence{command, is_online, state.reported, context, later};
+  if (evidence.image && succeeded_at) {
+    evidence.arrived_version =
+        find_arrived_version(core, *command, *evidence.image, *succeeded_at, state);
+  }
+  JudgedDevice judged{judge_device(evidence, question.rule, core.lanes().context().wall), is_online,
+                      find_awake_time(core, lane, device, command),
                       !find_version(state.reported, question.version).empty()};
   if (command == nullptr) return judged;
   if (core.settings().planted == PlantedFault::skip_stages) judged.health = RolloutHealth::healthy;

@@ -1,6 +1,7 @@
 // broker/fleet/firmware/lane_firmware.cpp
 #include "broker/fleet/firmware/lane_firmware.hpp"
 
+#include "broker/fleet/firmware/command_image.hpp"
 #include "broker/session/context/planted_fault.hpp"
 #include "broker/session/leader/lane_clients.hpp"
 #include "broker/session/leader/lane_commands.hpp"
@@ -117,8 +118,7 @@ void LaneFirmware::answer(LaneState& lane, const Bytes& device, const FirmwareRe
   out.text("token", request.token);
   const CommandRow* const stored = lane.ledger().find(device, request.id);
   const CommandRow* const command = commands_.latest(lane, device, request.id);
-  const bool is_firmware = stored != nullptr && stored->name == firmware_command;
-  const auto image = is_firmware ? parse_firmware_payload(stored->payload) : std::nullopt;
+  const auto image = stored != nullptr ? image_of(*stored) : std::nullopt;
   if (!image) {
     out.text("answer", "stop");
     out.text("reason", request.id.empty()

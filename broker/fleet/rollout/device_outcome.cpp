@@ -94,8 +94,12 @@ DeviceOutcome judge_update(const DeviceEvidence& device, const HealthRule& rule,
     if (!version.empty())
       reported.merge({{version_path(), Bytes{version}}}, ended_at,
                      StateSection::Order::always_wins);
-    outcome =
-        judge_reports({device.command, device.is_online, reported, device.context}, rule, ended_at);
+    outcome = judge_reports({.command = device.command,
+                             .is_online = device.is_online,
+                             .reported = reported,
+                             .context = device.context,
+                             .image = device.image},
+                            rule, ended_at);
   } else if (!version.empty() && !is_version(version, wanted)) {
     outcome = {unhealthy,
                "it reports firmware " + Bytes{version.substr(0, 80)} + ", not " + wanted};
@@ -112,7 +116,7 @@ DeviceOutcome judge_success(const DeviceEvidence& device, const HealthRule& rule
   using enum RolloutHealth;
   const CommandRow& command = *device.command;
   const WallMillis succeeded_at = time_of_success(command).value_or(0);
-  const std::optional<FirmwareImage> image = image_of(command);
+  const std::optional<FirmwareImage>& image = device.image;
   DeviceOutcome outcome = image ? judge_update(device, rule, succeeded_at, image->version)
                                 : judge_reports(device, rule, in_device_time(device, succeeded_at));
   if (image && has_installed_nothing(command) &&
@@ -179,10 +183,6 @@ Result<HealthRule> HealthRule::parse(const Bytes& healthy, WallMillis report_wit
   auto negation = StateCondition::parse("not (" + healthy + ')');
   if (!negation) return negation.error();
   return HealthRule{std::move(*condition), std::move(*negation), report_within};
-}
-
-std::optional<FirmwareImage> image_of(const CommandRow& command) {
-  return command.name == firmware_command ? parse_firmware_payload(command.payload) : std::nullopt;
 }
 
 std::optional<WallMillis> time_of_success(const CommandRow& command) {

@@ -9,7 +9,7 @@
 #include <span>
 
 #include "broker/fleet/device/state_condition.hpp"
-#include "broker/fleet/firmware/firmware_messages.hpp"
+#include "broker/fleet/firmware/command_image.hpp"
 #include "broker/session/command/ledger.hpp"
 
 namespace naru::broker {
@@ -48,6 +48,9 @@ struct DeviceOutcome {
   bool has_acted = false;  // False again once a later command is to replace the effect.
 };
 
+// Returns when the device's result `succeeded` has arrived, also after a withdrawal.
+std::optional<WallMillis> time_of_success(const CommandRow& command);
+
 struct DeviceEvidence {
   const CommandRow* command = nullptr;  // Null if the device has none.
   bool is_online = false;
@@ -56,12 +59,11 @@ struct DeviceEvidence {
   std::span<const CommandRow> later{};  // The later commands of the same group.
   // The last `firmware` that has arrived since the success, as JSON. Empty if none is known.
   BytesView arrived_version{};
+  // The file of a firmware command that has succeeded.
+  std::optional<FirmwareImage> image =
+      command != nullptr && time_of_success(*command) ? image_of(*command) : std::nullopt;
 };
 
-// Returns the file that the command installs.
-std::optional<FirmwareImage> image_of(const CommandRow& command);
-// Returns when the device's result `succeeded` has arrived, also after a withdrawal.
-std::optional<WallMillis> time_of_success(const CommandRow& command);
 // Returns the device's reported `firmware` as JSON if it is this version, or else an empty string.
 BytesView find_version(const StateSection& reported, BytesView version);
 
