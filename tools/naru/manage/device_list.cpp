@@ -2,15 +2,16 @@
 #include "tools/naru/manage/device_list.hpp"
 
 #include <algorithm>
-#include <array>
 #include <iostream>
 #include <iterator>
 #include <optional>
 #include <vector>
 
+#include "broker/session/command/ledger.hpp"
 #include "broker/text/csv_table.hpp"
 #include "broker/text/device_ids.hpp"
 #include "broker/text/take_until.hpp"
+#include "storage/base/options.hpp"
 #include "tools/naru/cli/file_argument.hpp"
 
 namespace naru::tools {
@@ -19,14 +20,6 @@ namespace {
 using DeviceIds = std::vector<Bytes>;
 
 constexpr BytesView column_gap = "  ";  // The least that a table has between two cells.
-constexpr auto command_states =
-    std::to_array<BytesView>({"queued", "sent", "delivered", "accepted", "running", "succeeded",
-                              "failed", "rejected", "expired", "cancelled", "superseded"});
-
-BytesView strip_blanks(BytesView text) {
-  text.remove_prefix(std::min(text.find_first_not_of(" \t\n"), text.size()));
-  return text.substr(0, text.find_last_not_of(" \t\n") + 1);
-}
 
 bool is_printed_time(BytesView cell) {
   const auto matches = [](char given, char form) {
@@ -40,8 +33,8 @@ bool is_printed_time(BytesView cell) {
 bool is_outcome(BytesView cells) {
   const BytesView state = broker::take_word(cells);
   const BytesView since = broker::take_word(cells);
-  const BytesView rest = strip_blanks(cells);
-  if (is_printed_time(since)) return std::ranges::count(command_states, state) != 0;
+  const BytesView rest = trim(cells);
+  if (is_printed_time(since)) return broker::command_state(state).has_value();
   const bool is_word = state.find_first_not_of("abcdefghijklmnopqrstuvwxyz_") == BytesView::npos;
   return is_word && since == "-" && rest.ends_with('-');  // A device without a command.
 }
@@ -57,7 +50,7 @@ std::optional<BytesView> find_result_device(BytesView line) {
     const BytesView device = broker::take_until(line, '\t');
     return !device.empty() && is_outcome(line) ? std::optional{device} : std::nullopt;
   }
-  line = strip_blanks(line);
+  line = trim(line);
   // An id can contain a gap itself.
   for (std::size_t gap = line.find(column_gap); gap != BytesView::npos;
        gap = line.find(column_gap, line.find_first_not_of(' ', gap))) {
@@ -71,7 +64,7 @@ std::optional<BytesView> find_result_device(BytesView line) {
 bool has_result_lines(BytesView text) {
   for (bool is_first = true; !text.empty();) {
     const BytesView line = broker::take_until(text, '\n');
-    if (strip_blanks(line).empty()) continue;
+    if (trim(line).empty()) continue;
     const bool counts = is_first || line.find('\t') == BytesView::npos;
     if (counts && (is_table_header(line) || find_result_device(line))) return true;
     is_first = false;
@@ -83,7 +76,7 @@ Result<DeviceIds> parse_result_lines(BytesView text) {
   DeviceIds ids;
   for (std::size_t number = 1; !text.empty(); ++number) {
     const BytesView line = broker::take_until(text, '\n');
-    if (strip_blanks(line).empty() || is_table_header(line)) continue;
+    if (trim(line).empty() || is_table_header(line)) continue;
     const std::optional<BytesView> device = find_result_device(line);
     if (!device) {
       return Error{Errc::invalid,
@@ -97,10 +90,12 @@ Result<DeviceIds> parse_result_lines(BytesView text) {
 }
 
 bool is_array_of_objects(BytesView text) {
-  text = strip_blanks(text);
-  if (!text.starts_with('[')) return false;
-  text = strip_blanks(text.substr(1));
-  return text.starts_with('{') || text == "]";
+  constexpr BytesView blanks = " \t\n";
+  const std::size_t open = text.find_first_not_of(blanks);
+  if (open == BytesView::npos || text[open] != '[') return false;
+  const std::size_t next = text.find_first_not_of(blanks, open + 1);
+  if (next == BytesView::npos) return false;
+  return text[next] == '{' || (text[next] == ']' && next == text.find_last_not_of(blanks));
 }
 
 Result<DeviceIds> parse_result_array(BytesView text) {
