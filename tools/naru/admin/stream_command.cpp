@@ -166,7 +166,8 @@ class Tail {
       if (!print(lines)) return ExitCode::done;  // The reader went away: it has seen enough.
       printed_ += records.size();
       from_ = find_member(*page, "cursor").get<std::string>();
-      if (!records.empty() || page->contains("lost")) {
+      // The status warns of expired dead letters until a consumer has passed them.
+      if (!records.empty() || options_.name == "dead-letter") {
         const auto committed = commit();
         if (!committed) return committed.error();
       }
