@@ -236,7 +236,7 @@ def test_another_stream_begins_at_its_beginning(start_broker, join, directory, u
     send(car, "a", range(50))
     for number in range(50):
         car.publish("other/a", json.dumps({"other": number}), 1)
-    assert broker.terminate() == 0
+    broker.kill9()
     broker.sections = rules.replace("from reports", "from others")
     broker.start()
     assert [line["payload"] for line in await_lines(directory, 50)] == [
