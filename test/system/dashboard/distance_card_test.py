@@ -34,7 +34,7 @@ def test_a_distance_waits_for_the_end_of_its_range(start_broker, open_tab, join)
     tab.screenshot("distance")
     drive(range(7, 13))
     tab.button("Check again").click()
-    expect(facts).to_have_text(["10 km", "odometer", "Complete"])
+    expect(facts).to_have_text(["10 km", "odometer", "Complete", "8.8 km to 11.2 km"])
 
     assert broker.api("DELETE", f"/v1/devices/car1?from={begin}&to={begin + MINUTE}")[0] == 200
     tab.page.reload()

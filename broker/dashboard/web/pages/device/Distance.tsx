@@ -10,6 +10,9 @@ import { isOver, timesOf, useRanged, type Range } from "./range";
 interface Measured {
   to: number;
   distance_m: number | null;
+  // An older node gives no bounds.
+  distance_min_m?: number;
+  distance_max_m?: number;
   distance_source: string | null;
   status: string;
   reported_until: number | null;
@@ -31,10 +34,18 @@ function describeStatus({ status, to, reported_until }: Measured, range: Range):
   if (status === "cut") return "Cut: retention or an erasure has deleted data of this range";
   if (status !== "waiting") return status;
   if (reported_until === null) return "Waiting: no report yet";
-  if (reported_until >= to) return "Waiting: the device may still upload missing reports";
+  if (reported_until >= to) return "Waiting: the reports leave a part of the way open";
   // A range that ends now is always ahead of the last report.
   const label = timesOf(range).to === undefined ? "So far" : "Waiting";
   return `${label}: reported until ${moment(reported_until)}`;
+}
+
+/** Until the device has reported up to the end, the upper bound only reflects the time since. */
+function describeBounds(measured: Measured): string {
+  const { distance_min_m: min, distance_max_m: max, reported_until, to } = measured;
+  if (min === undefined || max === undefined || measured.distance_m === null) return "–";
+  if (reported_until !== to) return `At least ${distance(min)}`;
+  return `${distance(min)} to ${distance(max)}`;
 }
 
 export function Distance({ id, range }: { id: string; range: Range }): VNode {
@@ -61,6 +72,7 @@ export function Distance({ id, range }: { id: string; range: Range }): VNode {
                   ["In this range", distance(answer.distance_m, answer.distance_source)],
                   ["Source", answer.distance_source ?? "no odometer or positions"],
                   ["Status", describeStatus(answer, range)],
+                  ["Bounds", describeBounds(answer)],
                 ]}
               />
             )
