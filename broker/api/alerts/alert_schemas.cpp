@@ -117,6 +117,8 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::alert_schema
     from!int The start of the range
     to!int The end of the range
     distance_m!int? In metres; null if `distance_source` is null
+    distance_min_m:int The true distance is at least this
+    distance_max_m:int The true distance is at most this
     distance_source!DistanceSource?
     status!DistanceStatus
     reported_until!int? The time of the newest sample, but at most `to`
