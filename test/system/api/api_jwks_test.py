@@ -41,7 +41,7 @@ def test_claims_give_the_role_and_the_devices(start_broker, provider, signers, j
         return ApiClient(broker, jwt).post(f"/v1/devices/{device}/commands", {"name": "unlock"})
 
     for signer in signers:
-        join(broker, V5, username="alice", password=signer.token()).ping()
+        join(broker, V5, "alice", username="alice", password=signer.token()).ping()
         assert status_with(broker, signer.token()) == 200
     head, _, signature = ec.token().split(".")
     admin_claims = ec.token(naru_role="admin").split(".")[1]
@@ -69,7 +69,7 @@ def test_claims_give_the_role_and_the_devices(start_broker, provider, signers, j
 
 def test_rotation_admits_the_new_key_and_ends_the_old_one(start_broker, provider, signers, join,
                                                           dial):
-    old, new = (signer.token() for signer in signers)
+    old, new = (signer.token(naru_role="commander") for signer in signers)
     provider.publish(signers[0].public)
     broker = start_broker(settings(provider, "jwt_jwks_refresh 1s"))
     old_client = join(broker, V5, username="alice", password=old)
@@ -101,7 +101,7 @@ def test_a_provider_outage_keeps_the_last_keys(start_broker, provider, signers, 
     provider.publish(signer.public)
     wait_until(lambda: status_with(broker, jwt) == 200, 30)
     assert status_with(broker, signer.token()) == 403
-    client = join(broker, V5, username="alice", password=jwt)
+    client = join(broker, V5, "alice", username="alice", password=jwt)
 
     provider.response = 200, b"<html>Maintenance</html>"
     wait_until(lambda: "not a key set" in broker.log(), 30)

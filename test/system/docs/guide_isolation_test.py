@@ -87,7 +87,8 @@ class Site:
         certificate = (
             self.ca.issue(broker, car) if "device-ca" in listener else self.certificates[car]
         )
-        password = self.signer.token(car, iss=ISSUER, aud="mqtt") if "jwt_" in listener else car
+        claims = {"iss": ISSUER, "aud": "mqtt", "naru_role": None}
+        password = self.signer.token(car, **claims) if "jwt_" in listener else car
         client = self.dial(port, listener, certificate, car)
         client.connect("car-1", username=car, password=password, **keep(client.version))
         return client
