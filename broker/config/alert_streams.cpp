@@ -27,7 +27,11 @@ std::string add_alert_stream(Config& config, const ApiStreamUse& api, std::strin
   const std::string prefixed = "naru-" + name;
   if (!is_taken(prefixed) && (is_read(prefixed) || exists(prefixed))) name = prefixed;
   while (is_taken(name)) name.insert(0, "naru-");
-  if ((has_writer || is_read(name)) && !exists(name)) {
+  const auto section = std::ranges::find(config.streams, name, &StreamConfig::name);
+  if (section != config.streams.end() && !has_writer) {
+    // It gets no size limit, because it can be an ordinary stream whose rule has been deleted.
+    if (!section->places.by_key.contains("retention")) section->retention = alert_stream_retention;
+  } else if (has_writer || is_read(name)) {
     add_builtin_stream(config, name, alert_stream_retention);
   }
   return name;

@@ -26,19 +26,25 @@ void add_builtin_streams(Config& config) {
   for (const std::string_view events : builtin_streams) {
     std::string name = builtin_stream_name(config, events);
     const bool is_read = std::ranges::count(config.sinks, name, &SinkConfig::from) != 0;
-    if ((!has_api && !is_read) || !defined_builtin_stream(config, events).empty()) continue;
+    if (!has_api && !is_read && defined_builtin_stream(config, events).empty()) continue;
     add_builtin_stream(config, std::move(name), std::chrono::days{events == audit_events ? 30 : 7});
   }
 }
 
 void add_builtin_stream(Config& config, std::string name, Millis retention) {
   constexpr std::uint64_t mebibyte = std::uint64_t{1} << 20, keys_min = 10'000;
-  StreamConfig& stream = config.streams.emplace_back();
-  set_defaults(stream, stream_options());
-  stream.name = std::move(name);
-  stream.retention = retention;
-  stream.retention_bytes = (config.profile == Profile::pi ? 16 : 256) * mebibyte;
-  stream.keys_max = std::max(2 * config.max_devices, keys_min);
+  auto stream = std::ranges::find(config.streams, name, &StreamConfig::name);
+  if (stream == config.streams.end()) {
+    stream = config.streams.emplace(stream);
+    set_defaults(*stream, stream_options());
+    stream->name = std::move(name);
+  }
+  const auto& named = stream->places.by_key;
+  if (!named.contains("retention")) stream->retention = retention;
+  // The size limit is meant for the built-in retention, and would silently cut a longer one short.
+  if (!named.contains("retention_bytes") && stream->retention <= retention)
+    stream->retention_bytes = (config.profile == Profile::pi ? 16 : 256) * mebibyte;
+  if (!named.contains("keys_max")) stream->keys_max = std::max(2 * config.max_devices, keys_min);
 }
 
 }  // namespace naru::broker

@@ -24,6 +24,7 @@ bool can_be_builtin_stream(std::string_view name, std::string_view events);
 // Returns builtin_stream_name(), or an empty string if the stream is not defined.
 std::string defined_builtin_stream(const Config& config, std::string_view events);
 void add_builtin_streams(Config& config);
+// Adds the stream. If it has a section, sets only the options that the section does not name.
 void add_builtin_stream(Config& config, std::string name, Millis retention);
 
 }  // namespace naru::broker
