@@ -115,7 +115,7 @@ bool reads_like_title(const RecordShape& row, const RecordShape& header) {
 }
 
 // Returns true if the first record can be a title although it has a wanted name, like "Devices,4".
-bool may_be_named_title(std::span<const RecordShape> from) {
+bool may_be_named_title(std::span<const RecordShape> from, ColumnNames wanted) {
   const RecordShape& row = from[0];
   if (from.size() > 1 && from[1].follows_gap && reads_like_title(row, from[1])) return true;
   for (std::size_t i = 1; i < from.size(); ++i) {
@@ -126,6 +126,8 @@ bool may_be_named_title(std::span<const RecordShape> from) {
     const bool is_more_specific = row.filled > 1 && later.named->name < row.named->name;
     if (reads_like_title(row, later) || (later.follows_gap && (i == 1 || is_more_specific)))
       return true;
+    // A title has the name in the plural, as "Report,Devices" above "device,depot".
+    if (i == 1 && is_more_specific && wanted[row.named->name].ends_with('s')) return true;
   }
   return false;
 }
@@ -150,7 +152,7 @@ std::optional<std::size_t> find_header(std::span<const RecordShape> shapes, Colu
   for (std::size_t i = 0; i < shapes.size(); ++i) {
     if (wanted.empty()) {
       if (!is_title(shapes.subspan(i))) return shapes[i].has_number ? 0 : i;
-    } else if (shapes[i].named && !may_be_named_title(shapes.subspan(i))) {
+    } else if (shapes[i].named && !may_be_named_title(shapes.subspan(i), wanted)) {
       return has_only_titles_above(shapes.first(i + 1)) ? std::optional{i} : std::nullopt;
     }
   }

@@ -24,7 +24,7 @@ struct ListRow {
 };
 
 struct IdList {
-  std::vector<ListRow> rows;             // Without titles and empty rows.
+  std::vector<ListRow> rows;             // Without titles, empty rows and repeated headers.
   std::optional<std::size_t> id_column;  // Set if the first row is a header.
 };
 
@@ -50,7 +50,14 @@ Result<IdList> read_id_list(BytesView text) {
     if (!take_csv_record(text, layout.separator, row.cells))
       return list_error(row, "has a misplaced quote");
     row.cells.resize(used_width(row.cells));
-    if (!row.cells.empty()) list.rows.push_back(row);
+    const bool follows_header = list.id_column && !list.rows.empty();
+    // Joined exports repeat their header.
+    if (!row.cells.empty() && !(follows_header && row.cells == list.rows[0].cells)) {
+      if (follows_header && *list.id_column < row.cells.size() &&
+          find_named_column({row.cells[*list.id_column]}, id_column_names))
+        return list_error(row, "is a second header; remove the lines above it, or split the file");
+      list.rows.push_back(row);
+    }
     row.line += lines_in(from.substr(0, from.size() - text.size()));
   }
   return list;
@@ -85,14 +92,11 @@ Result<DeviceSheet> read_sheet(const ListRow& header, std::size_t id_column,
     if (i != id_column && !names[i].empty()) sheet.columns.push_back(names[i]);
   }
   for (const ListRow& row : rows) {
-    if (row.cells == names) continue;  // Joined exports repeat their header.
     if (row.cells.size() > names.size()) return list_error(row, "has more columns than the header");
     if (id_column >= row.cells.size() || row.cells[id_column].empty())
       return list_error(row, "has no device id");
     const Bytes& device = row.cells[id_column];
     if (is_label_of_totals(device)) return list_error(row, "is a row of totals; remove it");
-    if (find_named_column({device}, id_column_names))
-      return list_error(row, "is a second header; remove the lines above it, or split the file");
     CsvRecord cells;
     for (std::size_t i = 0; i < row.cells.size(); ++i) {
       if (names[i].empty() && !row.cells[i].empty())

@@ -38,6 +38,16 @@ def test_a_title_that_names_devices_is_not_the_header(broker, import_file, uniqu
     assert broker.get(f"/v1/devices?prefix={city}")["devices"] == []
 
 
+def test_a_list_of_devices_has_no_header_among_its_ids(broker, tmp_path):
+    def select(content):
+        (tmp_path / "list").write_text(content)
+        return run_naru(broker, "cmd", "send", tmp_path / "list", "lock", "--list", "--dry-run")
+
+    assert select("device,depot\nv1,north\ndevice,depot\nv2,south\n").stdout == "2\n"
+    assert "line 2 ('device', 'depot') is a second header" in select(
+        "Device,all\ndevice,depot\nv1,north\n").stderr
+
+
 def test_an_empty_cell_removes_its_tag_and_other_tags_stay(broker, import_file):
     import_file("device,a,b,c\nm1,1,2,3\nm2,4,,\n")
     content = "device,a,b\nm1,,5\nm2,4,\nm3,6,\n"
@@ -62,6 +72,7 @@ BAD_FILES = {
     "8 MiB": GOOD_ROWS + " " * (8 << 20),
     "not a valid header": "bad0,north\nbad1,south\n",
     "line 1 ('van', 'country') is not a valid header": "van,country\nx,ID\ny,bad0\n",
+    "line 1 ('Report', 'Devices') is not": "Report,Devices\ndevice,depot\nvan,bad0\n",
     "without a header": "device,,depot\nbad0,x,north\n",
     "given twice": "device,depot,Depot\nbad0,a,b\n",
     "no device follows": "device,depot\n",
