@@ -10,7 +10,8 @@ namespace naru::broker {
 // What a node does that nobody configured: it listens to this machine alone and keeps telemetry.
 inline constexpr std::string_view embedded_configuration = R"(
 stream telemetry
-retention 48h
+retention 30d
+follow_disk true
 
 rule telemetry
 from vehicles/+/telemetry

@@ -163,7 +163,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The sink {{ $labels.sink }} is more than 10 minutes behind"
-          description: Run naru sinks. Records are lost when the stream's retention ends.
+          description: Run naru sinks. Its records wait in the stream, as far as the disk allows.
       - alert: NaruSinkLostRecords
         expr: >-
           sum by (job, sink) (increase(naru_sink_lost_total[10m]) > 0
@@ -172,14 +172,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The sink {{ $labels.sink }} has lost records"
-          description: They expired before it delivered them. Raise the stream's retention.
+          description: They were deleted before it delivered them. Check the disk and the stream's limits.
       - alert: NaruSinkPaused
         expr: max by (job, sink) (naru_sink_paused) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: "The sink {{ $labels.sink }} is paused"
-          description: Run naru sinks resume before the stream's retention ends.
+          description: Run naru sinks resume before its records fill the disk.
       - alert: NaruSourceLostRecords
         expr: >-
           sum by (job, source) (increase(naru_source_lost_total[10m]) > 0

@@ -40,7 +40,8 @@ options: |
 # Sections of naru.conf: streams, rules, sinks, sources, bridges and further listeners.
 sections: |
   stream telemetry
-  retention 48h
+  retention 30d
+  follow_disk true
 
   rule telemetry
   from vehicles/+/telemetry
