@@ -9,6 +9,7 @@
 #include "broker/fleet/device/usual_time.hpp"
 #include "broker/mqtt/age_claim.hpp"
 #include "broker/rules/takes_topic.hpp"
+#include "broker/rules/unix_time.hpp"
 #include "broker/text/parse_number.hpp"
 #include "broker/text/take_prefix.hpp"
 #include "broker/text/take_until.hpp"
@@ -39,6 +40,19 @@ bool keeps_fields(const Rule& rule) {
 StateLeaves leaves_of_object(BytesView json) {
   Result<Report> report = Report::parse(json, {});
   return report ? std::move(report->samples.front().update.reported) : StateLeaves{};
+}
+
+// Returns the time that a rule has selected as `measured_at`, or 0. It stands for the `time` of a
+// state rule, which can be of any age. A number below the year 2000 is a counter or an uptime.
+WallMillis selected_time(BytesView json, const LocalTime& local) {
+  constexpr double year_2000 = 946'684'800'000;
+  static const JsonPath path{Bytes{"measured_at"}};
+  JsonSpan found;
+  if (!scan_json(json, {&path, 1}, {&found, 1})) return 0;
+  Texts texts;
+  const double time = unix_millis_of(value_of(found, texts), local).value_or(0);
+  if (time < year_2000) return 0;
+  return Evidence::of_stated_time(time, static_cast<WallMillis>(local.near)).measured_at;
 }
 
 // Of values with the same path, the last one counts.
@@ -160,7 +174,7 @@ TimedSample SampleReader::read_part(const Writer* writer, const storage::Message
     std::ranges::move(leaves_of_object(position), std::back_inserter(sample.values));
     // A sample of a batch also has the fields of its envelope, whose time is less exact.
     if (!report.has_time() || (sample.at != 0 && !rule.elements)) continue;
-    WallMillis time = time_in_field(sample.values, "measured_at", scope.local_time());
+    WallMillis time = selected_time(decoded.json(), scope.local_time());
     if (time == 0)
       time = Evidence::of_stated_time(report.time_of(scope, decoded.json()).value_or(0),
                                       part.stamp.received_at)
