@@ -51,12 +51,17 @@ bool follow_parked(DefinitionStep& step, Parking& parking, const TripSample& sam
     step.watch.coverage.unseen.push_back({parking.name, parking.seen_at, sample.at});
   if (moves) parking.place = trip_place(sample.position.value_or(GeoPoint{}), sample.position_at);
   if (reads) parking.odometer = sample.reading();
+  const WallMillis seen_before = parking.seen_at;
   if (moves || !is_away) {
     const WallMillis seen_at = std::min(parking.place ? sample.position_at : sample.at,
                                         parking.odometer ? sample.odometer_at : sample.at);
     parking.seen_at = std::max(parking.seen_at, seen_at);
   }
-  return moves || reads;
+  // The next trip counts from `seen_at`, which is therefore written once a minute.
+  constexpr WallMillis minute = 60'000;
+  const bool is_seen_anew =
+      (parking.place || parking.odometer) && parking.seen_at / minute != seen_before / minute;
+  return moves || reads || is_seen_anew;
 }
 
 void stay_parked(DefinitionStep& step, const TripSample& sample, bool has_stopped) {

@@ -23,6 +23,7 @@ def test_each_range_has_the_distance_of_its_trip(start_broker, join, odometer) -
         car.publish("vehicles/car/telemetry", json.dumps(values | position), 1)
     trips = node.get("/v1/devices/car/trips?from=0")["trips"]
     assert [each["distance_m"] for each in trips] == [3000, 2000]
+    assert [each["started_at"] - each["counted_from"] for each in trips] == [60_000, 60_000]
     for each in trips:
         times = f"from={each['counted_from']}&to={each['counted_to']}"
         assert node.get(f"/v1/devices/car/distance?{times}")["distance_m"] == each["distance_m"]
