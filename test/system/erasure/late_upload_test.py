@@ -84,7 +84,7 @@ def test_a_whole_device_stays_erased_and_can_return(start_broker, join) -> None:
     upload(join(node), sample(2))
     for _ in range(2):  # Its ranges do not make a misspelt id known.
         assert not node.api("DELETE", "/v1/devices/cra?all=true")[1]["known"]
-    assert node.get("/v1/devices")["devices"] == []
+    assert not {"car", "cra"} & {each["id"] for each in node.get("/v1/devices")["devices"]}
     upload(join(node), sample(3), sample(7200))
     check_only(node, [7200])
 

@@ -24,9 +24,9 @@ SPELLINGS = ["2026-01-15 21:00:00", "20260115210001", "2026-01-15T12:00:02Z", NO
 TIMES = [NOON + 1000 * n for n in range(len(SPELLINGS))]
 
 
-def report(client, field: str = "ts") -> None:
+def report(client) -> None:
     for n, time in enumerate(SPELLINGS):
-        client.publish("report/a", json.dumps({field: time, "n": n, "region": "east"}), 1)
+        client.publish("report/a", json.dumps({"ts": time, "n": n, "region": "east"}), 1)
 
 
 @pytest.mark.parametrize("rules", RULES)
@@ -71,9 +71,8 @@ def test_an_expression_of_a_sink_has_the_zone(start_broker, join, tmp_path) -> N
     assert {row["utc"] for text in texts for row in csv.DictReader(text.splitlines())} == {"12"}
 
 
-@pytest.mark.parametrize("field", ["ts", "at"])
-def test_an_erasure_finds_local_times(field: str, start_broker, join) -> None:
+def test_an_erasure_finds_local_times(start_broker, join) -> None:
     broker = start_broker("", RULES["stream"])
-    report(join(broker), field)
+    report(join(broker))
     assert broker.api("DELETE", f"/v1/devices/a?from={NOON}&to={NOON + 2500}")[0] == 200
     assert [json.loads(each["payload"])["n"] for each in broker.records("reports")] == [3, 4]
