@@ -53,8 +53,8 @@ class BacklogStep {
               Backlog& backlog)
       : context_(context), reading_(reading), live_(live), backlog_(backlog) {}
 
-  // Call before the sample is merged. Sets SampleNote::taken_for, and marks a sample of an erased
-  // time as ignored.
+  // Call before the sample is merged. Sets SampleNote::taken_for to the definitions for which a gap
+  // has taken it.
   void before_merge(const DeviceState& state, const StateLeaves& values,
                     const ReplacedValues& replaced, SampleNote& sample);
   // Call when the live watch has seen the last sample, and before the backlog is stored.

@@ -42,7 +42,7 @@ struct SampleNote {
     will,     // Ends no silence.
     request,  // Of a backend. Ends no silence either.
     tags,     // Only the device's tags have changed.
-    ignored,  // Late, or of an erased time. It shows only that the device is not silent.
+    ignored,  // Late. It shows only that the device is not silent.
   };
 
   SampleStamp stamp;

@@ -59,7 +59,7 @@ LeftOutSamples committed_left_out(const DeviceTable& table, BytesView device);
 // of this time. A late sample then changes no distance.
 bool is_counted_by_odometers(const DeviceTable& table, BytesView device, const AlertSet& set,
                              MeasurementTimes::Span times);
-// The times of measurement that erasures of a range have covered.
+// The times of measurement that erasures have covered.
 MeasurementTimes committed_erased_times(const DeviceTable& table, BytesView device);
 
 }  // namespace naru::broker
