@@ -47,7 +47,7 @@ def test_each_option_exists(etc):
     file.write_text("per_listener_settings true\nlistener auto\n")
     done = subprocess.run([narud_binary(), "-c", str(file), "--dump"], text=True, timeout=60,
                           stdout=subprocess.PIPE, check=True)
-    reference = (ROOT / "deploy" / "guide" / "access-reference.md").read_text()
+    reference = (ROOT / "deploy" / "guide" / "api-access.md").read_text()
     named = set(re.findall(r"`((?:jwt|auth_http|acl_http)_\w+)`", GUIDE + reference))
     assert named
     for option in named | {"password_file", "require_certificate"}:
