@@ -73,6 +73,28 @@ HttpResponse explain_full_disk(const Control& control, HttpResponse response) {
                     " % full, so first delete other files until df shows available space");
 }
 
+// Returns a refusal, or rewrites the request for its route.
+awaitable<std::optional<HttpResponse>> prepare_call(Call* call, const RouteRow* row,
+                                                    const RoutePolicy* steps, bool is_malformed) {
+  if (auto refusal = refuse_ignored_scope(*row, call->request)) co_return refusal;
+  if (auto refusal = refuse_attached_caller(call->request)) co_return refusal;
+  // Parameters that are appended for other nodes must not become part of a fragment.
+  call->request.target = call->request.target.substr(0, call->request.target.find('#'));
+  if (steps->before != nullptr) {
+    if (auto refusal = steps->before(call->request)) co_return refusal;
+  }
+  if (!is_malformed) {
+    auto limiting = apply_token_limits(call, row);
+    std::optional<HttpResponse> forbidden = co_await std::move(limiting);
+    if (forbidden) co_return forbidden;
+  }
+  if (steps->needs != nullptr) {
+    const auto fits = require_feature(call->control->format().version, *steps->needs);
+    if (!fits) co_return refuse(409, fits.error().text);
+  }
+  co_return std::nullopt;
+}
+
 Answer dispatch(Call call, AuditLog* audit) {
   RouteChoice choice = choose_route(call.request.method, call.request.path);
   if (choice.row == nullptr || (choice.row->role == Role::peer && !call.request.passed_on)) {
@@ -80,34 +102,27 @@ Answer dispatch(Call call, AuditLog* audit) {
   }
   const RouteRow& row = *choice.row;
   std::optional<HttpResponse> malformed = check_json_body(row, call.request.body);
-  if (auto refusal = refuse_ignored_scope(row, call.request)) co_return std::move(*refusal);
-  if (auto refusal = refuse_attached_caller(call.request)) co_return std::move(*refusal);
+  const Bytes sent_target = call.request.target;
   // The node that the client asked makes the warning; a forwarded response carries none.
-  Bytes warning = query_warning(call.request.target, row.parameters);
-  // Parameters that are appended for other nodes must not become part of a fragment.
-  call.request.target = call.request.target.substr(0, call.request.target.find('#'));
+  Bytes warning = query_warning(sent_target, row.parameters);
   const RoutePolicy steps = call.request.passed_on ? RoutePolicy{} : row.policy;
-  if (steps.before != nullptr) {
-    if (auto refusal = steps.before(call.request)) co_return std::move(*refusal);
-  }
-  if (!malformed) {
-    auto limiting = apply_token_limits(&call, &row);
-    std::optional<HttpResponse> forbidden = co_await std::move(limiting);
-    if (forbidden) co_return std::move(*forbidden);
-  }
-  if (steps.needs != nullptr) {
-    const auto fits = require_feature(call.control->format().version, *steps.needs);
-    if (!fits) co_return refuse(409, fits.error().text);
-  }
+  auto preparing = prepare_call(&call, &row, &steps, malformed.has_value());
+  std::optional<HttpResponse> refusal = co_await std::move(preparing);
   std::optional<Json> audited;
-  if (audit != nullptr)
-    audited = audit->begin(call.request, row.operation.id, row.policy.audit != AuditedBody::never);
+  if (audit != nullptr) {
+    audited = audit->begin(call.request, row.operation.id,
+                           !refusal && row.policy.audit != AuditedBody::never);
+  }
+  // This step can remove a parameter, such as the `all` of an erasure.
+  if (audited && steps.before != nullptr) (*audited)["target"] = sent_target;
   Call after = steps.after != nullptr || steps.checks_device ? call : Call{};
   const Control* const control = call.control;
   const HttpGrant grant = call.request.grant;
   HttpResponse response;
-  if (malformed) {
-    response = std::move(*malformed);  // Audited like a refusal by the route.
+  if (refusal) {
+    response = std::move(*refusal);
+  } else if (malformed) {
+    response = std::move(*malformed);
   } else {
     Answer running = run_route(std::move(call), &row);
     response = co_await std::move(running);
@@ -119,6 +134,7 @@ Answer dispatch(Call call, AuditLog* audit) {
     auto auditing = audit->finish(std::move(*audited), &response);
     co_await std::move(auditing);
   }
+  if (refusal) co_return response;
   if (steps.checks_device && response.status == 200) {
     auto finding = warn_of_unknown_device(&after, &warning);
     co_await std::move(finding);

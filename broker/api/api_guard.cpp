@@ -1,6 +1,7 @@
 // broker/api/api_guard.cpp
 #include "broker/api/api_guard.hpp"
 
+#include "broker/api/access/audit_log.hpp"
 #include "broker/api/call/control.hpp"
 #include "storage/base/log.hpp"
 
@@ -20,6 +21,17 @@ TokenBucket& refilled(std::optional<TokenBucket>& bucket, TokenBucket::Rate rate
 
 std::optional<HttpResponse> ApiGuard::screen(HttpRequest& request) {
   const RouteRow* const row = choose_route(request.method, request.path).row;
+  return audited(request, row, screen_bearer(request, row));
+}
+
+std::optional<HttpResponse> ApiGuard::audited(const HttpRequest& request, const RouteRow* row,
+                                              std::optional<HttpResponse> refusal) {
+  if (refusal && row != nullptr && row->role != Role::peer)
+    audit_.record_denial(request, row->operation.id, refusal->status);
+  return refusal;
+}
+
+std::optional<HttpResponse> ApiGuard::screen_bearer(HttpRequest& request, const RouteRow* row) {
   const BytesView credential = bearer_credential(request.authorization);
   const bool is_open = row != nullptr && row->role == Role::none;
   if (is_open || credential.empty()) {
@@ -55,12 +67,16 @@ std::optional<HttpResponse> ApiGuard::admit_signed(const HttpRequest& request, H
   const auto check = [&](bool) {
     return authenticator_.authenticate_signed(request, control_.wall(), true);
   };
-  if (auto refusal = authenticate(request, check, principal)) return refusal;
-  return admit(call, choose_route(call.method, call.path).row, std::move(principal));
+  const RouteRow* const row = choose_route(call.method, call.path).row;
+  std::optional<HttpResponse> refusal = authenticate(request, check, principal);
+  if (!refusal) refusal = admit(call, row, std::move(principal));
+  return audited(call, row, std::move(refusal));
 }
 
 std::optional<HttpResponse> ApiGuard::admit(HttpRequest& request, const RouteRow* row,
                                             Principal principal) {
+  // Any number of users can have a JWT without a role, so the audit counts them as anonymous.
+  if (principal.role != Role::none) request.caller = principal.name;
   if (auto refusal = limit_rate(principal.name)) return refusal;
   if (principal.role == Role::none) {
     return deny(request, 403,
@@ -76,7 +92,6 @@ std::optional<HttpResponse> ApiGuard::admit(HttpRequest& request, const RouteRow
   if (row != nullptr && row->role != Role::peer) {
     if (auto refusal = authorize(request, *row, principal)) return refusal;
   }
-  request.caller = std::move(principal.name);
   request.grant = {Bytes{name_of(principal.role)}, std::move(principal.devices),
                    std::move(principal.commands),  std::move(principal.groups),
                    std::move(principal.token_id),  principal.expires_at,

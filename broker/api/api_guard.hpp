@@ -2,6 +2,7 @@
 //
 // ApiGuard decides whether a request on an `http_api` listener may run. It authenticates the
 // caller, applies the rate limits, and checks the route's role and the caller's device pattern.
+// It reports its refusals to the audit log.
 //
 // Used on shard 0. One for each listener; create it with std::make_shared. Bounded by 8,192 callers
 // and addresses; beyond that, the oldest get a new allowance.
@@ -14,14 +15,17 @@
 
 namespace naru::broker {
 
+class AuditLog;
+
 class ApiGuard : public std::enable_shared_from_this<ApiGuard> {
  public:
   // A `request_rate` of 0 is no limit.
   ApiGuard(const Control& control, Authenticator authenticator, TokenBucket::Rate request_rate,
-           Bytes audit_stream)
+           AuditLog& audit, Bytes audit_stream)
       : control_(control),
         authenticator_(std::move(authenticator)),
         request_rate_(request_rate),
+        audit_(audit),
         audit_stream_(std::move(audit_stream)) {}
 
   // A Screen. A long poll or event stream that it admits ends when its credential does.
@@ -38,6 +42,10 @@ class ApiGuard : public std::enable_shared_from_this<ApiGuard> {
  private:
   using Buckets = RecentMap<Bytes, std::optional<TokenBucket>>;
 
+  std::optional<HttpResponse> screen_bearer(HttpRequest& request, const RouteRow* row);
+  // Gives the refusal to the audit log, and returns it.
+  std::optional<HttpResponse> audited(const HttpRequest& request, const RouteRow* row,
+                                      std::optional<HttpResponse> refusal);
   std::optional<HttpResponse> limit_rate(const Bytes& key);
   // Sets `principal` from check(may_fail), or returns a refusal.
   std::optional<HttpResponse> authenticate(const HttpRequest& request,
@@ -52,6 +60,7 @@ class ApiGuard : public std::enable_shared_from_this<ApiGuard> {
   const Control& control_;
   Authenticator authenticator_;
   const TokenBucket::Rate request_rate_;
+  AuditLog& audit_;
   const Bytes audit_stream_;
   Buckets requests_{4'096};  // By caller, or without a credential by network.
   Buckets failures_{4'096};  // By network.

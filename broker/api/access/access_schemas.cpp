@@ -13,19 +13,21 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::access_schem
     to:int The end of that range)"},
   {"AuditEvent", "The payload in the stream `audit`", R"(
     at!int The time of the request
-    caller!str The caller
+    caller!str The caller, or `anonymous` for a call without a valid credential
     address!str The caller's network address
     operation!str The operationId
     method!str The HTTP method
     target!str The path and query
-    body:any The request's body, without passwords and large values
+    body:any The request's body, without passwords and large values. A refused call has none
     status!int The HTTP status
-    id:str The id of what was created)"},
+    id:str The id of what was created
+    suppressed:int The caller's earlier refused calls that have no record)"},
   {"UserRequest", "An MQTT user's credential", R"(
     password:str The password
     password_hash:str In its place, a hash as in a password file)"},
   {"User", "An MQTT user", R"(
     name!str The user name
+    scram:bool True if it can also log in with SCRAM-SHA-256
     version:int With `with_version`: the value for `if_version`
     problem:str Why it does not work on this node
     missing:[int])"},

@@ -2,6 +2,7 @@
 #include "broker/api/access/audit_log.hpp"
 
 #include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/this_coro.hpp>
 #include <nlohmann/json.hpp>
@@ -21,6 +22,17 @@ namespace {
 constexpr std::size_t audited_value_bytes = 4'096, audited_payload_bytes = 1'024;
 constexpr std::size_t audited_fields_max = 16;
 constexpr Seconds audit_timeout{1};
+constexpr std::size_t refused_target_bytes = 512;
+
+// A caller can have `burst` refusals recorded at once, and then one in each interval.
+struct RefusalRate {
+  int burst;
+  Seconds interval;
+};
+constexpr RefusalRate caller_refusals{100, Seconds{60}};
+// In 30 days, this takes less than a quarter of the smallest built-in size limit.
+constexpr RefusalRate anonymous_refusals{10, Seconds{900}};
+constexpr BytesView anonymous_caller = "anonymous";
 
 struct PendingAudit {
   boost::asio::steady_timer timer;
@@ -64,28 +76,70 @@ Json audited_fields(Json body, bool is_top) {
   return body;
 }
 
+Json describe_call(const HttpRequest& request, BytesView operation, WallMillis now) {
+  return {{"at", now},
+          {"caller", request.caller},
+          {"address", request.peer.address},
+          {"operation", operation},
+          {"method", request.method},
+          {"target", request.target}};
+}
+
 }  // namespace
 
 std::optional<Json> AuditLog::begin(const HttpRequest& request, BytesView operation,
                                     bool shows_body) const {
   if (stream_.empty() || request.caller.empty() || request.method == "GET") return std::nullopt;
-  Json record{{"at", control_.wall()},           {"caller", request.caller},
-              {"address", request.peer.address}, {"operation", operation},
-              {"method", request.method},        {"target", request.target}};
+  Json record = describe_call(request, operation, control_.wall());
   if (auto body = shows_body ? parse_json_except_shapes(request.body) : std::nullopt) {
     record["body"] = audited_fields(std::move(*body), true);
   }
   return record;
 }
 
+void AuditLog::record_denial(const HttpRequest& request, BytesView operation, unsigned status) {
+  if (stream_.empty() || request.method == "GET") return;
+  Json record = describe_call(request, operation, control_.wall());
+  record["status"] = status;
+  if (request.caller.empty()) {
+    record["caller"] = anonymous_caller;
+    // The client may have put its token into the query.
+    record["target"] = request.target.substr(0, request.target.find('?'));
+  }
+  if (admit_refusal(record))
+    boost::asio::co_spawn(io_, store(std::move(record)), boost::asio::detached);
+}
+
+bool AuditLog::admit_refusal(Json& record) {
+  const Bytes caller = record.at("caller").get<Bytes>();
+  const RefusalRate rate = caller == anonymous_caller ? anonymous_refusals : caller_refusals;
+  RefusalBudget& budget = refusals_.put(caller);
+  const Instant now = SystemClock{}.now();
+  const Instant full_at = std::max(budget.full_at, now) + rate.interval;
+  if (full_at > now + rate.burst * rate.interval) {
+    ++budget.suppressed;
+    return false;
+  }
+  if (budget.suppressed != 0) record["suppressed"] = budget.suppressed;
+  budget = {full_at, 0};
+  record.erase("body");  // Nothing has checked it, so it can have a secret under any name.
+  record["target"] = record.at("target").get<Bytes>().substr(0, refused_target_bytes);
+  return true;
+}
+
 awaitable<void> AuditLog::finish(Json record, const HttpResponse* response) {
-  if (response->status >= 400 && response->status < 500) co_return;
   record["status"] = response->status;
+  if (response->status >= 400 && response->status < 500 && !admit_refusal(record)) co_return;
   // The broker chooses the id of a command that was sent without one.
   if (response->status == 201) {
     const auto created = parse_json_except_shapes(response->body);
     if (created && created->contains("id")) record["id"] = created->at("id");
   }
+  auto storing = store(std::move(record));
+  co_await std::move(storing);
+}
+
+awaitable<void> AuditLog::store(Json record) {
   const Bytes text = dump(record);
   const auto executor = co_await boost::asio::this_coro::executor;
   const auto pending =

@@ -5,29 +5,50 @@
 // remove a node when a lane has no leader. A record that is not stored within a second goes to the
 // broker's log.
 //
+// A refused call has a short record, and each caller has a budget for those, so that refusals
+// cannot push the changes out of the stream. All callers without a credential share one budget.
+//
 // Used on shard 0. Owned by ApiEndpoint. Bounded by one record for each request in progress, and by
-// those that still wait for their commit.
+// those that still wait for their commit. It remembers the budgets of 8,192 callers.
 #pragma once
 
+#include <boost/asio/io_context.hpp>
+
 #include "broker/api/call/call.hpp"
+#include "storage/base/recent_map.hpp"
 
 namespace naru::broker {
 
 class AuditLog {
  public:
   // With an empty `stream` nothing is recorded.
-  AuditLog(Control& control, Bytes stream) : control_(control), stream_(std::move(stream)) {}
+  AuditLog(boost::asio::io_context& io, Control& control, Bytes stream)
+      : io_(io), control_(control), stream_(std::move(stream)) {}
 
   const Bytes& stream() const { return stream_; }
   // Returns the start of the request's record, or nothing if the request is not audited. The record
   // includes the body only if `shows_body` is set.
   std::optional<Json> begin(const HttpRequest& request, BytesView operation, bool shows_body) const;
-  // Adds the outcome and stores the record, unless the status shows that nothing has changed.
+  // Adds the outcome and stores the record, unless it is a refusal beyond the budget.
   awaitable<void> finish(Json record, const HttpResponse* response);
+  // Records a request that has not reached its route, and does not wait for the record. The request
+  // needs no caller.
+  void record_denial(const HttpRequest& request, BytesView operation, unsigned status);
 
  private:
+  struct RefusalBudget {
+    Instant full_at{Duration::min()};  // Each record postpones it by one interval.
+    std::uint64_t suppressed = 0;      // Refusals since the last record.
+  };
+
+  // Returns false if the caller has no budget left. Otherwise shortens the record.
+  bool admit_refusal(Json& record);
+  awaitable<void> store(Json record);
+
+  boost::asio::io_context& io_;
   Control& control_;
   Bytes stream_;
+  RecentMap<Bytes, RefusalBudget> refusals_{4'096};  // By caller.
 };
 
 }  // namespace naru::broker

@@ -101,7 +101,8 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
   mirror_->on_confirmed([this](StoreMillis asked_at) {
     return limited_tokens_->publish(mirror_->version(), asked_at);
   });
-  audit_ = std::make_unique<AuditLog>(control, defined_builtin_stream(config, audit_events));
+  audit_ = std::make_unique<AuditLog>(first_->context(), control,
+                                      defined_builtin_stream(config, audit_events));
   bans_ = std::make_unique<BanKeeper>(control, *mirror_, *audit_);
   tokens_ = std::make_unique<TokenKeeper>(control, *mirror_);
   boost::asio::io_context& io = first_->context();
@@ -127,7 +128,7 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
     std::shared_ptr<ApiGuard>& guard = guards[number];
     if (!guard) {
       guard = std::make_shared<ApiGuard>(control, authenticator_of(number), config.api_request_rate,
-                                         builtin_stream_name(config, audit_events));
+                                         *audit_, builtin_stream_name(config, audit_events));
     }
     serve(config, open, control, api, guard);
   }

@@ -34,10 +34,12 @@ def test_each_change_is_recorded_and_survives_a_crash(start_broker, join):
     api.post("/v1/rules/telemetry/disable").expect()
     ended = time.time() * 1000
 
-    records = records_of(broker, "token:alice", 5)
+    records = records_of(broker, "token:alice", 7)
     assert [(each["operation"], each["method"], each["target"], each["status"])
             for each in records] == [
         ("sendCommand", "POST", "/v1/devices/car1/commands", 201),
+        ("publish", "POST", "/v1/publish", 400),
+        ("reloadConfiguration", "POST", "/v1/config/reload", 403),
         ("cancelCommand", "DELETE", cancel, 200),
         ("disconnectClient", "DELETE", kick, 200),
         ("publish", "POST", "/v1/publish", 200),
@@ -50,7 +52,30 @@ def test_each_change_is_recorded_and_survives_a_crash(start_broker, join):
     assert (local["operation"], local["address"]) == ("createToken", "unix")
     assert local["body"] == {"name": "alice", "role": "operator"}
     broker.crash_and_restart()
-    assert records_of(broker, "token:alice", 5) == records
+    assert records_of(broker, "token:alice", 7) == records
+
+
+def test_refusals_have_short_records_and_a_budget(start_broker):
+    broker = start_broker(with_api("max_api_request_rate 0"))
+    viewer, stranger = client_of(broker, "viewer", "eve"), ApiClient(broker)
+    admin = client_of(broker, name="root")
+    for _ in range(150):
+        assert viewer.post("/v1/publish?" + "x" * 2_000, {"key": "hidden"}).status == 403
+        assert stranger.post("/v1/publish?token=hidden", {}).status == 401
+    assert admin.put("/v1/users/ann", {"pasword": "hidden"}).status == 400
+    assert [each["status"] for each in records_of(broker, "token:root", 1)] == [400]
+    assert len(records_of(broker, "anonymous", 10)) == 10
+    assert len(records_of(broker, "token:eve", 100)) < 150
+    for record in map(json.dumps, audit_records(broker)):
+        assert len(record) < 800 and "hidden" not in record
+
+
+def test_an_erasure_is_recorded_with_its_scope(broker):
+    api = client_of(broker, name="eraser")
+    assert api.delete("/v1/devices/gone").status == 400
+    api.delete("/v1/devices/gone?all=true").expect()
+    assert [(each["target"], each["status"]) for each in records_of(broker, "token:eraser", 2)] == [
+        ("/v1/devices/gone", 400), ("/v1/devices/gone?all=true", 200)]
 
 
 def test_a_publish_with_a_large_payload_is_recorded_with_its_topic(broker):
@@ -85,6 +110,7 @@ def test_only_an_admin_reads_or_changes_the_audit_stream(broker):
                 response = api.request(method, f"/v1/streams/{name}/{path}")
                 assert "needs the role admin" in response.error(403)
         assert api.get(RECORDS, {"Accept": "text/event-stream"}).status == 403
+        records_of(broker, api.get("/v1/identity").expect()["caller"], 8)
     assert ApiClient(broker).get(RECORDS).status == 401
     admin.delete("/v1/streams/audit/records").expect()
     [record] = records_of(broker, "token:auditor", 1)

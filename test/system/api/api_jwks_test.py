@@ -64,7 +64,8 @@ def test_claims_give_the_role_and_the_devices(start_broker, provider, signers, j
     assert broker.get("/v1/devices/van-1/commands") == {"commands": []}
     unlock(rsa.token("bob", naru_role=["sales", "commander", "viewer"],
                      naru_devices="van-*")).expect(201)
-    assert [each["caller"] for each in wait_until(lambda: audit_records(broker))] == ["jwt:bob"]
+    assert wait_until(lambda: [each["caller"] for each in audit_records(broker)
+                               if each["status"] == 201]) == ["jwt:bob"]
 
 
 def test_rotation_admits_the_new_key_and_ends_the_old_one(start_broker, provider, signers, join,

@@ -249,7 +249,8 @@ def test_a_device_pattern_permits_only_calls_about_its_devices(broker):
             assert_reaches_route(own, (method, pattern))
         else:
             assert "not about one device" in own.error(403)
-    changes = [each["target"] for each in audit_records(broker) if each["caller"] == "token:vans"]
+    changes = [each["target"] for each in audit_records(broker)
+               if each["caller"] == "token:vans" and each["status"] < 400]
     assert changes == ["/v1/devices/van-1"]  # Erasing an unknown device succeeds.
 
 

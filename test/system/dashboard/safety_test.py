@@ -167,7 +167,6 @@ def test_an_export_has_no_formulas(site, open_tab, join):
 
 def test_another_site_can_neither_call_the_api_nor_frame_the_page(site, open_tab):
     tab = open_tab(site).log_in()
-    before = audit_records(site)
     with other_site() as (port, _):
         page = tab.context.new_page()
         page.goto(f"http://127.0.0.1:{port}/")
@@ -182,7 +181,9 @@ def test_another_site_can_neither_call_the_api_nor_frame_the_page(site, open_tab
         }""", [tab.url, tab.token])
         assert outcomes == ["opaque", "blocked"]
         assert page.frames[1].locator("#app").count() == 0
-    assert audit_records(site) == before and not site.get("/v1/devices/car1/commands")["commands"]
+    assert not [each for each in audit_records(site)
+                if each["operation"] == "sendCommand" and each["status"] != 401]
+    assert not site.get("/v1/devices/car1/commands")["commands"]
 
 
 def test_the_map_loads_the_configured_tiles(start_broker, open_tab):

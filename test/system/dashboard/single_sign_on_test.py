@@ -80,7 +80,7 @@ def test_a_person_signs_in_works_and_logs_out(open_site):
     person = ApiClient(tab.broker, login["token"])
     assert person.request("PATCH", "/v1/devices/car/tags", {"tags": {"a": "b"}}).status == 200
     assert person.request("POST", "/v1/tokens", {"name": "x", "role": "admin"}).status == 403
-    assert [each["caller"] for each in audit_records(tab.broker)] == ["jwt:support-1"]
+    assert {each["caller"] for each in audit_records(tab.broker)} == {"jwt:support-1"}
 
     with page.expect_response("**/login/end"):
         page.get_by_title("Log out").click()

@@ -83,7 +83,8 @@ def test_a_user_is_created_changed_and_deleted(broker, api, login):
     login(broker, "ann", "second-secret", BAD_PASSWORD)
     assert api.get(path).status == api.delete(path).status == 404
     bystander.ping()
-    audit = [each for each in audit_records(broker) if each["target"] == path]
+    audit = [each for each in audit_records(broker) if each["target"] == path
+             and each["status"] < 400]
     assert [each["operation"] for each in audit] == ["putUser", "putUser", "deleteUser"]
     assert "-secret" not in json.dumps(audit_records(broker)) + broker.log()
 
