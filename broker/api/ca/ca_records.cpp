@@ -47,6 +47,8 @@ awaitable<HttpResponse> change_ca_record(Call call, BytesView kind, CaChange cha
     auto refreshing = call.mirror->refresh();
     const bool is_current = co_await std::move(refreshing);
     if (!entry || !is_current) co_return not_committed();
+    if (change.if_version.value_or(entry->version) != entry->version)
+      co_return refuse(409, "nothing was saved, because someone has changed '" + change.name + "'");
     RecordSet::Change write{Bytes{kind}, change.name, std::nullopt, entry->version};
     if (entry->version != 0) write.value = entry->value;
     if (const auto edited = edit(write.value, answer); !edited) co_return refuse(edited.error());

@@ -22,6 +22,7 @@ struct CaChange {
   unsigned status = 200;  // Of success.
   // Set for a revocation, which depends on no other record and must not wait for other changes.
   bool is_urgent = false;
+  std::optional<std::uint64_t> if_version{};  // If set, the record must have this version.
 };
 
 // Each responds when every reachable node knows the change. `kind` is a constant.

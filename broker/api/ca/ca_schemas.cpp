@@ -40,6 +40,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::ca_schemas{
     missing:[int])"},
   {"Template", "A provisioning template", R"(
     name:str Its name
+    version:int With `with_version`: the value for `if_version`
     acl![str] The permissions of its devices
     device_name:str? The template of a new device's name
     lifetime_s:int? The lifetime of its certificates

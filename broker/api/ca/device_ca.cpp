@@ -229,18 +229,28 @@ Answer remove_identity(Call call) {
 
 // GET /v1/ca/templates
 Answer list_templates(Call call) {
-  return answer_with_page(std::move(call), Bytes{template_kind}, "templates", listed_template);
+  const auto with_version = flag_parameter(call.request.query, "with_version");
+  if (!with_version) return answer_at_once(refuse(with_version.error()));
+  const auto to_json = [with_version = *with_version](const RecordSet::Entry& entry) {
+    Json json = listed_template(entry);
+    if (with_version) json["version"] = entry.version;
+    return json;
+  };
+  return answer_with_page(std::move(call), Bytes{template_kind}, "templates", to_json);
 }
 
 // PUT /v1/ca/templates/NAME
 Answer put_template(Call call) {
   if (call.registry == nullptr) return refuse_without_ca();
   const Bytes name = call.request.path[3];
-  RecordEdit edit = [name, body = call.request.body](std::optional<Bytes>& value,
-                                                     Json& answer) -> Result<void> {
+  const auto if_version = parse_if_version(call.request.query);
+  if (!if_version) return answer_at_once(refuse(if_version.error()));
+  RecordEdit edit = [name, body = call.request.body, has_version = if_version->has_value()](
+                        std::optional<Bytes>& value, Json& answer) -> Result<void> {
     if (const auto checked = check_ca_name(name); !checked) return checked.error();
     Json json = parse_json(body).value_or(Json{});
     if (json.is_object() && json.value("name", Json{}) == Json(name)) json.erase("name");
+    if (json.is_object() && has_version) json.erase("version");
     normalize_whole_numbers(json);
     const Bytes text = dump(json);
     if (const auto parsed = parse_template(name, text); !parsed) return parsed.error();
@@ -248,7 +258,8 @@ Answer put_template(Call call) {
     answer = listed_template({name, 0, text});
     return {};
   };
-  return change_ca_record(std::move(call), template_kind, {name}, std::move(edit));
+  return change_ca_record(std::move(call), template_kind, {.name = name, .if_version = *if_version},
+                          std::move(edit));
 }
 
 // DELETE /v1/ca/templates/NAME

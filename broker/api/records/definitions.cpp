@@ -50,6 +50,10 @@ const DefinitionKind& kind_in(const HttpRequest& request) {
 Json definition_json(const RecordSet::Entry& entry) {
   Json json{{"name", entry.name}};
   json.update(parse_json_except_shapes(entry.value).value_or(Json::object()));
+  if (const Json hash = json.value("password_hash", Json{}); hash.is_string()) {
+    const auto parsed = parse_password_hash(hash.get<Bytes>());
+    if (parsed && parsed->kind == PasswordHash::Kind::scram) json["scram"] = true;
+  }
   json.erase("password_hash");
   return json;
 }
@@ -114,7 +118,7 @@ HttpResponse refuse_definition(const RecordSet::Verdict& verdict) {
 }
 
 // Deletes the definition if `json` is empty.
-Answer change_definition(Call call, Bytes json) {
+Answer change_definition(Call call, Bytes json, CompleteDefinition complete) {
   const BytesView kind = kind_in(call.request).kind;
   const Bytes name = call.request.path[2];
   const auto if_version = parse_if_version(call.request.query);
@@ -127,6 +131,12 @@ Answer change_definition(Call call, Bytes json) {
   if (!is_current) co_return not_committed();
   const bool is_new = !call.mirror->records()->contains(Bytes{kind} + "/" + name);
   if (is_new && json.empty()) co_return no_such_definition(call.request);
+  if (complete != nullptr) {
+    auto completing = complete(&call, std::move(json));
+    Result<Bytes> completed = co_await std::move(completing);
+    if (!completed) co_return refuse(completed.error());
+    json = std::move(*completed);
+  }
   auto checking = call.control->check_definition(kind, name, json);
   const Result<void> checked = co_await std::move(checking);
   if (!checked) co_return refuse(checked.error());
@@ -171,16 +181,18 @@ Answer get_definition(Call call) {
   co_return reply(json);
 }
 
-Answer put_definition(Call call) {
+Answer put_definition(Call call) { return put_completed_definition(std::move(call), nullptr); }
+
+Answer put_completed_definition(Call call, CompleteDefinition complete) {
   const Result<void> fits = check_definition_size(call.request);
   if (!fits) co_return refuse(413, fits.error().text);
   auto json = definition_record(call.request);
   if (!json) co_return refuse(json.error());
-  Answer changing = change_definition(std::move(call), std::move(*json));
+  Answer changing = change_definition(std::move(call), std::move(*json), complete);
   HttpResponse response = co_await std::move(changing);
   co_return response;
 }
 
-Answer delete_definition(Call call) { return change_definition(std::move(call), {}); }
+Answer delete_definition(Call call) { return change_definition(std::move(call), {}, nullptr); }
 
 }  // namespace naru::broker

@@ -8,6 +8,9 @@ namespace naru::broker {
 Answer list_definitions(Call call);
 Answer get_definition(Call call);
 Answer put_definition(Call call);
+// Returns the JSON to store in place of the request's. No other definition changes meanwhile.
+using CompleteDefinition = awaitable<Result<Bytes>> (*)(const Call* call, Bytes json);
+Answer put_completed_definition(Call call, CompleteDefinition complete);
 // With every byte escaped, a zone and a full page of records fit into one message between nodes.
 inline constexpr std::size_t zone_record_bytes_max = std::size_t{900} * 1024;
 Answer delete_definition(Call call);

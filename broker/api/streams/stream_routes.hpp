@@ -5,6 +5,7 @@
 
 namespace naru::broker {
 
+Answer put_stream(Call call);
 Answer clear_deleted_stream(Call call, HttpResponse deleted);
 Answer list_streams(Call call);
 Answer list_stream_lanes(Call call);

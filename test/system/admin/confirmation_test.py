@@ -77,7 +77,7 @@ def site(start_broker, join, closed_target):
 
 # The command, a part of its question, a part of its report, and what it changes.
 LOSSES = [
-    ("stream set archive --retention-bytes 50G", "retention from 90d to 2d (the default",
+    ("stream set archive --unset retention", "retention from 90d to 2d",
      "has changed retention from 90d to 2d",
      lambda site: listed(site, "streams", "archive")["retention_s"]),
     ("stream delete spare", "deleted with 2 records", "was deleted with 2 records",
@@ -134,8 +134,10 @@ def test_a_script_proceeds_and_is_told_what_went(site):
 def test_only_a_loss_or_a_slip_is_asked_about(site):
     for line, asks in [
             ("stream set new --retention 1h", False),
+            ("stream set archive --wait-for-sinks false", True),
+            ("stream set archive --follow-disk false", False),
             ("stream set archive --retention 1y --keys-max 5000", False),
-            ("stream set archive --retention 1y", True),
+            ("stream set archive --retention 1y", False),
             ("stream set archive --retention 1d --keys-max 5000", True),
             ("stream set archive --retention 1y --keys-max 5000 --retention-bytes 1G", True),
             ("sinks set out --kind http --from spare url=unused", True),
@@ -157,21 +159,3 @@ def test_a_start_in_the_past_is_questioned(start_broker):
     status, screen = on_terminal(broker, "n\n", *words)
     assert status == 1 and "in the past" in screen, screen
     assert broker.get("/v1/campaigns")["campaigns"] == []
-
-
-def test_a_replacement_names_the_options_that_it_drops(start_broker, tmp_path):
-    (tmp_path / "acl").write_text("")
-    (tmp_path / "zone").write_text('{"type":"Polygon","coordinates":[[[1,1],[2,1],[2,2],[1,1]]]}')
-    broker = start_broker(f"acl_file {tmp_path}/acl")
-    for line, option, value in [("acl set a --access read --topic a/#", "--user", "ann"),
-                                ("alert set a --when speed>9", "--match", "van-*"),
-                                ("trip set b --begin speed>9", "--for", "5m"),
-                                ("rule set a --from a --to $state", "--where", "speed>9"),
-                                (f"zone set a --file {tmp_path}/zone", "--margin", "30")]:
-        words = line.split()
-        for further in [], [], [option, value]:
-            assert on_terminal(broker, "n\n", *words, *further)[0] == 0, line
-        status, screen = on_terminal(broker, "n\n", *words)
-        assert status == 1 and "would lose" in screen and value in screen, screen
-        done = run_naru(broker, *words)
-        assert done.returncode == 0 and "has lost" in done.stderr and value in done.stderr, done

@@ -84,6 +84,10 @@ def test_a_token_reaches_only_its_own_broker(user):
     assert user.calls("--context", "prod", **of_test) == [("prod", "secret-prod")]
     assert user.calls(NARU_TOKEN="of-test", code=2) == []
     user.run("context", "set", "prod", "--url", user.servers["prod"].url, **of_test)
+    assert user.calls() == [("prod", "secret-prod")]
+    user.run("context", "set", "test", "--url", user.servers["prod"].url)
+    assert user.calls("--context", "test") == [("prod", "")]
+    user.run("context", "set", "prod", "--unset", "token", **of_test)
     assert user.calls() == user.calls("--context", "prod", **of_test) == [("prod", "")]
     assert user.calls(NARU_TOKEN="jwt", code=2) == []
     assert user.calls(NARU_TOKEN="jwt", NARU_CONTEXT="prod") == [("prod", "jwt")]

@@ -182,7 +182,7 @@ def test_a_deny_that_may_deny_nothing_gets_a_warning(start_broker, tmp_path):
     deny = "acl", "set", "no", "--access", "deny"
     assert run_naru(node, *deny, "--user", "ann", "--topic", "a/+").stderr == ""
     for words, warning in [
-        ("--topic a/#", "a user's own entries"),
+        ("--unset user --topic a/#", "a user's own entries"),
         ("--user ann --topic a/%u", "not expanded"),
         ("--user ann --topic a/*", "not a wildcard"),
         ("--user ann --topic $share/g/a", "omit $share"),

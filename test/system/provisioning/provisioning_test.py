@@ -181,6 +181,22 @@ def test_a_device_renews_its_certificate(broker, ca, unique):
         assert car.publish(f"cars/{name}/speed", "1", 1).code == 0
 
 
+def test_a_template_keeps_the_options_that_are_not_named(broker, unique):
+    name = unique("bus")
+
+    def read():
+        listed = broker.get("/v1/ca/templates?with_version=true")["templates"]
+        return next(each for each in listed if each["name"] == name)
+
+    naru(broker, "ca", "template", "set", name, "--acl=read a", "--lifetime=1d", "--device-name=b")
+    first = read()
+    naru(broker, "ca", "template", "set", name, "--unset=device-name")
+    stale = f"/v1/ca/templates/{name}?if_version={first['version']}"
+    assert broker.api("PUT", stale, first)[0] == 409
+    assert {**read(), "version": 0} == {
+        "name": name, "acl": ["read a"], "lifetime_s": 86_400, "version": 0}
+
+
 def test_a_template_names_devices_and_changes_at_once(broker, ca, join, unique):
     van = unique("van")
     naru(broker, "ca", "template", "set", van, "--acl", "write a/%c", "--device-name", "v-${vin}")

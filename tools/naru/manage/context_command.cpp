@@ -11,6 +11,7 @@
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/password_input.hpp"
 #include "tools/naru/cli/saved_contexts.hpp"
+#include "tools/naru/manage/option_edit.hpp"
 
 namespace naru::tools {
 namespace {
@@ -18,6 +19,7 @@ namespace {
 struct ContextOptions {
   std::string name, token_file;
   bool selects_none = false;
+  OptionEdit edit;
 };
 
 using ContextRun = Outcome (*)(const Invocation&, const ContextOptions&, SavedContexts&);
@@ -58,18 +60,40 @@ std::string absolute_or_empty(const std::string& path) {
   return path.empty() ? path : std::filesystem::absolute(path).lexically_normal().string();
 }
 
-// Replaces the whole context, so that an earlier token never goes to a new address.
+Json options_of(const SavedContext& context) {
+  Json options = Json::object();
+  if (!context.url.empty()) options["url"] = context.url;
+  if (!context.socket.empty()) options["socket"] = context.socket;
+  if (!context.token.empty()) options["token"] = context.token;
+  if (!context.cafile.empty()) options["cafile"] = context.cafile;
+  return options;
+}
+
+// An earlier token never goes to a new address, and a socket excludes the options of a URL.
+Result<SavedContext> edit_context(SavedContext stored, const SavedContext& named,
+                                  const OptionEdit& edit) {
+  if (!named.socket.empty()) stored = {};
+  if (!named.url.empty() && named.url != stored.url) stored = {{}, {}, {}, stored.cafile};
+  const Result<Json> edited = edit.apply(options_of(stored), options_of(named));
+  if (!edited) return edited.error();
+  return SavedContext{edited->value("url", ""), edited->value("socket", ""),
+                      edited->value("token", ""), edited->value("cafile", "")};
+}
+
 Outcome set_context(const Invocation& invocation, const ContextOptions& options,
                     SavedContexts& contexts) {
   const ApiOptions& api = invocation.api;
-  SavedContext context{api.url, absolute_or_empty(api.socket), api.token,
-                       absolute_or_empty(api.cafile)};
+  SavedContext named{api.url, absolute_or_empty(api.socket), api.token,
+                     absolute_or_empty(api.cafile)};
   if (!options.token_file.empty()) {
     if (!api.token.empty()) return Error{Errc::invalid, "give --token or --token-file, not both"};
     auto token = read_context_token(options.token_file);
     if (!token) return token.error();
-    context.token = std::move(*token);
+    named.token = std::move(*token);
   }
+  auto edited = edit_context(contexts.by_name[options.name], named, options.edit);
+  if (!edited) return edited.error();
+  SavedContext& context = *edited;
   if (const auto checked = check_context(options.name, context); !checked) return checked.error();
   if (!context.cafile.empty()) {
     if (const auto readable = read_file(context.cafile); !readable) return readable.error();
@@ -149,7 +173,7 @@ void add_context_command(CLI::App& app, Invocation& invocation) {
     return *command;
   };
   CLI::App& set =
-      add("set", "Create or replace a context",
+      add("set", "Create or change a context",
           "Saves --url with its token and --api-cafile, or --socket, in "
           "~/.config/naru/contexts.json.\n"
           "Example: naru context set staging --url https://staging.example:8443 --token-file -",
@@ -159,6 +183,7 @@ void add_context_command(CLI::App& app, Invocation& invocation) {
   add_required(set, "name", options->name, "Name of the context");
   add_nonempty(set, "--token-file", "FILE", options->token_file,
                "Read the token from this file; - asks for it, or reads standard input");
+  options->edit.add_flags(set, {{"token", {"token"}}, {"api-cafile", {"cafile"}}});
   CLI::App& use = add("use", "Select the context for commands that name no broker",
                       "Example: naru context use staging", use_context);
   CLI::Option* const name = add_nonempty(use, "name", "NAME", options->name, "Name of the context");

@@ -8,6 +8,7 @@
 #include <CLI/CLI.hpp>
 
 #include "broker/auth/password_hash.hpp"
+#include "broker/config/rule_config.hpp"
 #include "broker/text/pasted_bytes.hpp"
 #include "broker/text/saved_text.hpp"
 #include "broker/text/utf8.hpp"
@@ -19,6 +20,7 @@
 #include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/password_input.hpp"
 #include "tools/naru/manage/alert_commands.hpp"
+#include "tools/naru/manage/option_edit.hpp"
 #include "tools/naru/manage/record_loss.hpp"
 
 namespace naru::tools {
@@ -33,6 +35,7 @@ struct DefinitionOptions {
   std::optional<RecordLoss> (*find_loss)(ControlClient&, const std::string& name,
                                          const Json& body) = nullptr;
   Confirmation confirmation{};
+  OptionEdit edit{};
 
   std::string path() const { return "/v1/" + collection + "/" + percent_encode(name); }
 };
@@ -41,41 +44,23 @@ struct DefinitionField {
   const char* key;  // In JSON. The flag has '-' for '_'.
   const char* help;
   bool is_required = false, repeats = false;
+  std::vector<std::string> stored_as{};  // Its keys in the definition, if they differ from `key`.
 };
 
-// `set` replaces a definition whole, so an ACL entry without its former --user applies to everyone.
-std::optional<RecordLoss> find_dropped_options(ControlClient& broker,
+// Returns what the change gives up, once that is confirmed. `body` is null for a deletion.
+Result<std::optional<RecordLoss>> confirm_loss(ControlClient& broker,
                                                const DefinitionOptions& options, const Json& body) {
-  if (body.is_null() || options.fields.empty()) return std::nullopt;
-  const auto before = broker.get(options.path());
-  if (!before && before.error().code == Errc::not_found) return std::nullopt;
-  std::string dropped = before ? "" : "its earlier options could not be read";
-  for (const auto& field : options.fields) {
-    const std::string key = field.first == "margin" ? "margin_m" : field.first;
-    if (!before || !before->contains(key) || body.contains(key)) continue;
-    dropped.append(dropped.empty() ? "" : ", ").append(key).append(" ");
-    dropped.append(in_quotes(cell(before->at(key))));
-  }
-  if (dropped.empty()) return std::nullopt;
-  const std::string subject = options.noun + " " + in_quotes(options.name);
-  const std::string rest = " the options that were not given again: " + dropped;
-  return RecordLoss{subject + " would lose" + rest, subject + " has lost" + rest};
-}
-
-// Deletes the definition if `body` is null.
-Outcome send_definition(ControlClient& broker, bool json, const DefinitionOptions& options,
-                        const Json& body) {
-  const std::optional<RecordLoss> loss = options.find_loss != nullptr
-                                             ? options.find_loss(broker, options.name, body)
-                                             : find_dropped_options(broker, options, body);
+  std::optional<RecordLoss> loss;
+  if (options.find_loss != nullptr) loss = options.find_loss(broker, options.name, body);
   if (loss) {
     if (const auto meant = options.confirmation.require(broker, loss->expected); !meant)
       return meant.error();
   }
-  const auto answer = broker.call({.method = body.is_null() ? "DELETE" : "PUT",
-                                   .path = options.path(),
-                                   .body = body.is_null() ? "" : json_text(body),
-                                   .limit = cluster_change_time});
+  return loss;
+}
+
+Outcome report_change(ControlClient& broker, bool json, const DefinitionOptions& options,
+                      const Result<Json>& answer, const std::optional<RecordLoss>& loss) {
   if (!answer) return answer.error();
   const char* const outcome = answer->contains("deleted") ? " is deleted\n" : " is in force\n";
   print_answer(*answer, json, options.noun + " " + printable(options.name) + outcome);
@@ -83,6 +68,22 @@ Outcome send_definition(ControlClient& broker, bool json, const DefinitionOption
   print_warnings(*answer);
   warn_of_unreached_nodes(broker, *answer);
   return ExitCode::done;
+}
+
+// If `to_body` is set, it turns the edited options into the body of the request.
+Outcome save_definition(ControlClient& broker, bool json, const DefinitionOptions& options,
+                        const Json& named, const std::function<Json(Json)>& to_body = nullptr) {
+  std::optional<RecordLoss> loss;
+  const auto prepare = [&](Json body) -> Result<Json> {
+    if (to_body) body = to_body(std::move(body));
+    auto confirmed = confirm_loss(broker, options, body);
+    if (!confirmed) return confirmed.error();
+    loss = std::move(*confirmed);
+    return body;
+  };
+  const Result<Json> answer =
+      save_edit(broker, {.path = options.path(), .prepare = prepare}, options.edit, named);
+  return report_change(broker, json, options, answer, loss);
 }
 
 // Replaces proto_file by the file's content, because the broker reads no file for the API.
@@ -100,15 +101,29 @@ Result<void> attach_schema(Json& rule) {
   return {};
 }
 
-Outcome set_definition(ControlClient& broker, bool json, const DefinitionOptions& options) {
-  Json body = Json::object();
+Json named_options(const DefinitionOptions& options) {
+  Json named = Json::object();
   for (const auto& [key, values] : options.fields) {
-    if (!values.empty()) body[key] = values.size() == 1 ? Json(values.front()) : Json(values);
+    if (!values.empty()) named[key] = values.size() == 1 ? Json(values.front()) : Json(values);
   }
-  if (options.collection == "rules" && body.contains("proto_file")) {
-    if (const Result<void> attached = attach_schema(body); !attached) return attached.error();
+  return named;
+}
+
+Outcome set_definition(ControlClient& broker, bool json, const DefinitionOptions& options) {
+  Json named = named_options(options);
+  if (options.collection == "rules" && named.contains("proto_file")) {
+    if (const Result<void> attached = attach_schema(named); !attached) return attached.error();
   }
-  return send_definition(broker, json, options, body);
+  return save_definition(broker, json, options, named);
+}
+
+// The broker shortens a retention only if the request names the new one.
+Outcome set_stream(ControlClient& broker, bool json, const DefinitionOptions& options) {
+  return save_definition(broker, json, options, named_options(options), [&options](Json body) {
+    if (options.edit.unsets("retention"))
+      body["retention"] = find_option(broker::stream_options(), "retention")->spec.default_text;
+    return body;
+  });
 }
 
 Outcome set_sink(ControlClient& broker, bool json, const DefinitionOptions& options) {
@@ -121,27 +136,31 @@ Outcome set_sink(ControlClient& broker, bool json, const DefinitionOptions& opti
 }
 
 Outcome set_zone(ControlClient& broker, bool json, const DefinitionOptions& options) {
-  const std::string& file = options.fields.at("file").front();
-  Result<Bytes> text = read_file(file);
-  if (text) text = broker::decode_saved_text(*text);
-  if (!text) return text.error();
-  // Parsing drops the indentation. The broker names the fault of a text that is not JSON.
-  Json body{{"geojson", read_json(*text).value_or(Json(*text))}};
-  for (const std::string& margin : options.fields.at("margin")) {
-    body["margin_m"] = read_json(margin).value_or(Json(margin));
+  Json named = Json::object();
+  for (const std::string& file : options.fields.at("file")) {
+    Result<Bytes> text = read_file(file);
+    if (text) text = broker::decode_saved_text(*text);
+    if (!text) return text.error();
+    // Parsing drops the indentation. The broker names the fault of a text that is not JSON.
+    named["geojson"] = read_json(*text).value_or(Json(*text));
   }
-  return send_definition(broker, json, options, body);
+  for (const std::string& margin : options.fields.at("margin")) {
+    named["margin_m"] = read_json(margin).value_or(Json(margin));
+  }
+  return save_definition(broker, json, options, named);
 }
 
 // Only the hash leaves this machine.
 Outcome set_user(ControlClient& broker, bool json, const DefinitionOptions& options) {
   const auto password = read_password();
   if (!password) return password.error();
-  const Bytes salt = broker::make_salt();
-  const auto hash = options.scram ? broker::hash_for_scram(*password, salt)
-                                  : broker::hash_password(*password, salt);
-  return send_definition(broker, json, options,
-                         Json{{"password_hash", broker::format_password_hash(hash)}});
+  const Json named = options.scram ? Json{{"scram", true}} : Json::object();
+  return save_definition(broker, json, options, named, [&password](const Json& user) {
+    const Bytes salt = broker::make_salt();
+    const auto hash = user.contains("scram") ? broker::hash_for_scram(*password, salt)
+                                             : broker::hash_password(*password, salt);
+    return Json{{"password_hash", broker::format_password_hash(hash)}};
+  });
 }
 
 std::optional<RecordLoss> loss_of_user_change(ControlClient& /*broker*/, const std::string& name,
@@ -153,7 +172,11 @@ std::optional<RecordLoss> loss_of_user_change(ControlClient& /*broker*/, const s
 }
 
 Outcome delete_definition(ControlClient& broker, bool json, const DefinitionOptions& options) {
-  return send_definition(broker, json, options, Json{});
+  const auto loss = confirm_loss(broker, options, Json{});
+  if (!loss) return loss.error();
+  const Result<Json> answer =
+      broker.call({.method = "DELETE", .path = options.path(), .limit = cluster_change_time});
+  return report_change(broker, json, options, answer, *loss);
 }
 
 Outcome show_definition(ControlClient& broker, bool json, const DefinitionOptions& options) {
@@ -245,13 +268,19 @@ struct DefinitionCommands {
                     const std::vector<DefinitionField>& fields, Run run = set_definition) const {
     CLI::App& command = add("set", help, example, run);
     if (options->find_loss == nullptr) options->confirmation.add_flag(command);
+    std::vector<EditableOption> editable;
     for (const DefinitionField& field : fields) {
-      std::string flag = std::string{"--"} + field.key;
+      std::string flag = field.key;
       std::ranges::replace(flag, '_', '-');
-      CLI::Option* const option = command.add_option(flag, options->fields[field.key], field.help);
-      option->required(field.is_required)->allow_extra_args(false);
+      CLI::Option* const option = command.add_option(
+          "--" + flag, options->fields[field.key],
+          std::string{field.help} + (field.is_required ? " (required to create it)" : ""));
+      option->allow_extra_args(false);
       if (!field.repeats) option->expected(1);
+      editable.push_back({std::move(flag), field.stored_as, field.is_required});
+      if (field.stored_as.empty()) editable.back().keys = {field.key};
     }
+    options->edit.add_flags(command, std::move(editable), run == set_sink);
     return command;
   }
 };
@@ -266,11 +295,12 @@ void add_user_command(CLI::App& app, Invocation& invocation) {
   CLI::App& group = add_command_group(app, "user", "Manage MQTT users for the whole cluster",
                                       "user set car-0001");
   const DefinitionCommands users = commands_under(group, invocation, "users", "user");
-  users
-      .add("set", "Create a user or change its password, which is asked for or read from a pipe",
-           "user set car-0001 < password.txt", set_user)
-      .add_flag("--scram", users.options->scram,
-                "Permit SCRAM-SHA-256 as well as the plain password");
+  CLI::App& set = users.add(
+      "set", "Create a user or change its password, which is asked for or read from a pipe",
+      "user set car-0001 < password.txt", set_user);
+  set.add_flag("--scram", users.options->scram,
+               "Permit SCRAM-SHA-256 as well as the plain password");
+  users.options->edit.add_flags(set, {{"scram", {"scram"}}});
   users.add("list", "List the users that were defined through the API", "user list",
             list_definitions);
   users.options->find_loss = loss_of_user_change;
@@ -284,7 +314,7 @@ void add_acl_command(CLI::App& app, Invocation& invocation) {
                         "acl set own-topics --access readwrite --topic 'vehicles/%c/#'");
   const DefinitionCommands entries = commands_under(group, invocation, "acl", "ACL entry");
   entries.add_set(
-      "Create or replace an ACL entry",
+      "Create or change an ACL entry",
       "acl set backend --user backend --access read --topic 'vehicles/#'",
       {{"user", "Apply to this user (default: to every client, with %c and %u expanded)"},
        {"access", "read, write, readwrite or deny", true},
@@ -299,7 +329,7 @@ void add_mapping_command(CLI::App& app, Invocation& invocation) {
       app, "mapping", "Map commands to the topics of devices such as Tasmota", "mapping list");
   const DefinitionCommands mappings = commands_under(group, invocation, "mappings", "mapping");
   mappings.add_set(
-      "Create or replace a mapping on all nodes",
+      "Create or change a mapping on all nodes",
       "mapping set plugs --match 'plug*' --topic 'cmnd/${device}/${command.name}'",
       {{"match", "Pattern of device ids; may be repeated", true, true},
        {"command", "Command name; may be repeated (default: all)", false, true},
@@ -325,7 +355,7 @@ void add_sink_definitions(CLI::App& group, Invocation& invocation) {
     return text.find('=') == std::string::npos ? "expected KEY=VALUE" : "";
   };
   sinks
-      .add_set("Create or replace a sink on all nodes",
+      .add_set("Create or change a sink on all nodes",
                "sinks set backend --kind http --from alerts url=https://example.com/alerts",
                {{"kind", "Kind of sink, such as http, kafka, postgres or s3", true},
                 {"from", "Stream to deliver", true}},
@@ -346,7 +376,7 @@ void add_alert_command(CLI::App& app, Invocation& invocation) {
   const DefinitionCommands alerts = commands_under(group, invocation, "alerts", "alert");
   std::vector<DefinitionField> fields;
   for (const auto& [key, help] : alert_flags) fields.push_back({key, help});
-  alerts.add_set("Create or replace an alert on all nodes",
+  alerts.add_set("Create or change an alert on all nodes",
                  "alert set low-battery --when 'battery < 20' --clear 'battery > 25'", fields);
   alerts.add("list", "List the definitions of alerts", "alert list", list_in_force);
   alerts.add("show", "Show an alert that was defined through the API", "alert show low-battery",
@@ -360,7 +390,7 @@ void add_trip_command(CLI::App& app, Invocation& invocation) {
   CLI::App& group =
       add_command_group(app, "trip", "Define trips, and list or end the open ones", "trip list");
   const DefinitionCommands trips = commands_under(group, invocation, "trips", "trip");
-  trips.add_set("Create or replace a trip definition on all nodes",
+  trips.add_set("Create or change a trip definition on all nodes",
                 "trip set drive --begin 'speed > 0' --for 5m",
                 {{"begin", "Condition on the device's state that begins a trip", true},
                  {"end", "Condition that ends it (default: the negation of --begin)"},
@@ -384,11 +414,11 @@ void add_zone_command(CLI::App& app, Invocation& invocation) {
   CLI::App& group =
       add_command_group(app, "zone", "Manage the zones that in_zone() tests", "zone list");
   const DefinitionCommands zones = commands_under(group, invocation, "zones", "zone");
-  zones.add_set("Create or replace a zone on all nodes",
-                "zone set depot --file depot.geojson --margin 30",
-                {{"file", "Local GeoJSON, GBFS or MDS file to send", true},
-                 {"margin", "Margin against the drift of positions, in metres"}},
-                set_zone);
+  zones.add_set(
+      "Create or change a zone on all nodes", "zone set depot --file depot.geojson --margin 30",
+      {{"file", "Local GeoJSON, GBFS or MDS file to send", true, false, {"geojson"}},
+       {"margin", "Margin against the drift of positions, in metres", false, false, {"margin_m"}}},
+      set_zone);
   zones.add("list", "List the zones", "zone list", list_in_force);
   zones.add("show", "Show a zone that was defined through the API", "zone show depot",
             show_definition);
@@ -410,7 +440,7 @@ void add_definition_commands(CLI::App& app, Invocation& invocation) {
   const DefinitionCommands rules =
       commands_under(*app.get_subcommand("rule"), invocation, "rules", "rule");
   rules.add_set(
-      "Create or replace a rule on all nodes",
+      "Create or change a rule on all nodes",
       "rule set speeding --from 'vehicles/+/telemetry' --where 'speed > 130' --to speeding",
       {{"from", "Topic filter; may be repeated", true, true},
        {"to", "Stream, or $state", true},
@@ -428,7 +458,11 @@ void add_definition_commands(CLI::App& app, Invocation& invocation) {
        {"pace", "Interval between split records"},
        {"payload", "json, cbor, msgpack, raw or protobuf"},
        {"compression", "none, auto, gzip, zstd, lz4 or snappy"},
-       {"proto_file", "Local .proto file or descriptor set to send with the rule"},
+       {"proto_file",
+        "Local .proto file or descriptor set to send with the rule",
+        false,
+        false,
+        {"proto", "proto_descriptor_set"}},
        {"proto_message", "Protobuf message type of the payload"}});
   rules.add("show", "Show a rule that was defined through the API", "rule show speeding",
             show_definition);
@@ -438,11 +472,14 @@ void add_definition_commands(CLI::App& app, Invocation& invocation) {
   const DefinitionCommands streams =
       commands_under(*app.get_subcommand("stream"), invocation, "streams", "stream");
   streams.options->find_loss = loss_of_stream_change;
-  streams.add_set("Create a stream on all nodes, or replace its options",
-                  "stream set speeding --retention 7d",
-                  {{"retention", "How long a record is kept"},
-                   {"retention_bytes", "Maximum size"},
-                   {"keys_max", "Maximum of distinct keys"}});
+  streams.add_set(
+      "Create or change a stream on all nodes", "stream set speeding --retention 7d",
+      {{"retention", "How long a record is kept"},
+       {"retention_bytes", "Maximum size"},
+       {"wait_for_sinks", "false deletes old records even if a sink has not sent them"},
+       {"follow_disk", "true gives up the oldest sent records when the disk is short of space"},
+       {"keys_max", "Maximum of distinct keys"}},
+      set_stream);
   streams.add("delete", "Delete a stream that was defined through the API, with its records",
               "stream delete speeding", delete_definition);
 }

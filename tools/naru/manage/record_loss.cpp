@@ -24,10 +24,14 @@ std::optional<Json> find_listed(ControlClient& broker, const std::string& collec
 }
 
 // Returns the option's value in a definition, or its default. Returns nothing if it is invalid.
+// The default of a boolean keeps the most records, so it counts as 0, which is no limit.
 std::optional<std::int64_t> defined_limit(const OptionSpec& spec, const Json& definition) {
   const Json given = find_member(definition, spec.key);
   const auto value = parse_option(spec, given.is_null() ? spec.default_text : cell(given));
-  return value ? std::optional{std::get<std::int64_t>(*value)} : std::nullopt;
+  if (!value) return std::nullopt;
+  const bool* const is_on = std::get_if<bool>(&*value);
+  if (is_on == nullptr) return std::get<std::int64_t>(*value);
+  return *is_on == (spec.default_text == "true") ? 0 : 1;
 }
 
 // The list has the retention that is in force, also for a stream that the API did not define.
@@ -38,8 +42,8 @@ std::optional<std::int64_t> current_limit(const OptionSpec& spec, const Json& li
   return defined_limit(spec, listed);
 }
 
-// Returns the limits that `body` lowers, or resets without naming them. Returns nothing if there
-// are none, or if `body` is invalid.
+// Returns the limits that `body` lowers. Returns nothing if there are none, or if `body` is
+// invalid.
 std::optional<std::string> describe_limits(const Json& listed, const Json& definition,
                                            const Json& body) {
   const auto extent = [](std::int64_t limit) {
@@ -51,13 +55,16 @@ std::optional<std::string> describe_limits(const Json& listed, const Json& defin
     const auto before = current_limit(spec, listed, definition), after = defined_limit(spec, body);
     if (!before || !after) return std::nullopt;
     const bool is_named = body.contains(spec.key);
-    if (*after == *before || (is_named && extent(*after) > extent(*before))) continue;
+    if (!is_named && spec.key == "retention") continue;  // The broker does not shorten it.
+    if (extent(*after) >= extent(*before)) continue;
     const auto shown = [&](std::int64_t limit) {
+      if (spec.type == OptionType::boolean)
+        return format_option(spec, (limit == 0) == (spec.default_text == "true"));
       return limit == 0 ? std::string{"no limit"} : format_option(spec, limit);
     };
     text.append(text.empty() ? "" : ", and ").append(spec.key);
     text.append(" from ").append(shown(*before)).append(" to ").append(shown(*after));
-    if (!is_named) text += " (the default, because it was not given)";
+    if (!is_named) text += " (the default)";
   }
   return text.empty() ? std::nullopt : std::optional{text};
 }
