@@ -9,6 +9,7 @@
 #include "broker/fleet/alert/tag_history.hpp"
 #include "broker/fleet/aws_iot/shadow_documents.hpp"
 #include "broker/fleet/device/device_tags.hpp"
+#include "broker/fleet/device/late_uploads.hpp"
 #include "broker/fleet/device/presence_row.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/fleet/lorawan/lorawan_row.hpp"
@@ -55,6 +56,7 @@ bool decode_device_row(DeviceRowKind kind, BytesView value, const Visitor& visit
     case DeviceRowKind::gaps: return as("gaps", GapsRow{});
     case DeviceRowKind::late_samples: return as("late_samples", LateSamplesRow{});
     case DeviceRowKind::tag_history: return as("tag_history", TagHistory{});
+    case DeviceRowKind::late_uploads: return as("late_uploads", LateUploads{});
   }
   return false;
 }

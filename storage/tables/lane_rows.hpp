@@ -54,13 +54,16 @@ enum class DeviceRowKind : char {
   mapped = 'j',
   served = 'z',
   pause = 'P',
+  // This needs format version 6.
+  late_uploads = 'L',
 };
 
 // Returns true for the kinds of row that telemetry changes.
 constexpr bool follows_reports(DeviceRowKind kind) {
   using enum DeviceRowKind;
-  constexpr std::array kinds{state,       unfit_values, last_fix, fix_doubt, alerts,      trips,
-                             alert_state, trip_state,   timeline, gaps,      late_samples};
+  constexpr std::array kinds{state,    unfit_values, last_fix,     fix_doubt,
+                             alerts,   trips,        alert_state,  trip_state,
+                             timeline, gaps,         late_samples, late_uploads};
   return std::ranges::count(kinds, kind) != 0;
 }
 

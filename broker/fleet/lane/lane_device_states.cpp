@@ -153,6 +153,7 @@ void LaneDeviceStates::forget_fixes(const Draft& draft, UnitDraft& unit) {
 void LaneDeviceStates::erase_companions(const Draft& draft, UnitDraft& unit) {
   fitness_.store(draft.lane, draft.device, {}, unit);
   forget_fixes(draft, unit);
+  put_if_changed(draft, DeviceRowKind::late_uploads, {}, unit);
   alerts_.on_state_deleted(draft.lane, draft.device, unit);
 }
 

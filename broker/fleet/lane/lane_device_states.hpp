@@ -61,6 +61,7 @@ class LaneDeviceStates {
   // Adds the device's delta if it has one.
   void add_delta(LaneState& lane, BytesView device, std::vector<DeviceReplies::Reply>& deltas);
 
+  DeviceRows& rows() { return rows_; }
   StateFitness& fitness() { return fitness_; }
   GuardRuns& runs() { return runs_; }
   const GuardRuns& runs() const { return runs_; }

@@ -5,10 +5,13 @@
 #include <array>
 #include <optional>
 #include <utility>
+#include "broker/fleet/device/late_uploads.hpp"
 #include "broker/fleet/device/report.hpp"
 #include "broker/fleet/lane/state_merge.hpp"
 #include "broker/session/leader/lane_streams.hpp"
 #include "storage/base/invariant.hpp"
+#include "storage/base/late_uploads_feature.hpp"
+#include "storage/tables/schema.hpp"
 
 namespace naru::broker {
 
@@ -47,13 +50,32 @@ bool is_hidden_by_clock_reset(const Report& report, const StateSection& reported
          });
 }
 
+// REQUIRES: the device has a state, so that max_devices bounds the rows.
+void note_late_upload(LaneContext& context, DeviceRows& rows, const hop::StreamAppend& report,
+                      WallMillis measured_at, UnitDraft& unit) {
+  const WallMillis received_at = report.message.message->view().stamp.received_at;
+  if (!LateUploads::is_late(measured_at, received_at) ||
+      !context.settings.cluster.supports(feature::late_uploads))
+    return;
+  LaneState& lane = context.led(report.lane);
+  const DeviceRowName name{DeviceRowKind::late_uploads, report.key};
+  if (name.device() != report.key) return;  // A key with a zero byte can have no such row.
+  LateUploads uploads = LateUploads::decode(rows.latest(lane, name));
+  if (uploads.note(measured_at, received_at))
+    rows.put(lane, name, storage::encode_row(uploads), unit);
+}
+
 }  // namespace
 
 bool LaneTelemetry::try_log(const hop::StreamAppend& report, const ReportHead& head,
                             UnitDraft& unit) {
-  return context_.settings.fleet.devices_per_lane != 0 && head.kind == ReportHead::Kind::sample &&
-         !open_.contains(report.key) && !report.message.message->view().is_will() &&
-         states_.log_report(report, head.evidence, unit);
+  const bool is_logged = context_.settings.fleet.devices_per_lane != 0 &&
+                         head.kind == ReportHead::Kind::sample && !open_.contains(report.key) &&
+                         !report.message.message->view().is_will() &&
+                         states_.log_report(report, head.evidence, unit);
+  if (is_logged)
+    note_late_upload(context_, states_.rows(), report, head.evidence.measured_at, unit);
+  return is_logged;
 }
 
 void LaneTelemetry::on_unusual(hop::StreamAppend& append, const ReportHead& head) {
@@ -168,6 +190,13 @@ LaneTelemetry::MergeResult LaneTelemetry::merge(const hop::StreamAppend& append,
     states_.fitness().note_clock(append.key, each.update.evidence);
   if (is_hidden_by_clock_reset(*report, draft.state.reported))
     return {Merged::refused, "the report's time fell back to before 2010; set the device's clock"};
+  if (const WallMillis oldest = report->samples.front().measured_at();
+      draft.state.version != 0 && !message.is_will() &&
+      LateUploads::is_late(oldest, message.stamp.received_at)) {
+    UnitDraft unit{context_.units};
+    note_late_upload(context_, states_.rows(), append, oldest, unit);
+    unit.submit(false);
+  }
   const bool is_cut = report->keep_affordable(draft.state.reported);
   if (is_cut) {
     ++context_.counters.unmerged_reports;

@@ -144,6 +144,12 @@ void describe_row(const broker::LateSamplesRow& row, Json& out) {
   for (const broker::LateSample& each : row.samples) times.push_back(time_text(each.at));
 }
 
+void describe_row(const broker::LateUploads& row, Json& out) {
+  Json& periods = out["periods"] = Json::array();
+  for (const auto& [from, to, delay] : row.reaching(INT64_MAX))
+    periods.push_back({{"from", time_text(from)}, {"to", time_text(to)}, {"delay_ms", delay}});
+}
+
 void describe_row(const broker::TagHistory& row, Json& out) {
   Json& periods = out["periods"] = Json::array();
   for (const broker::TagHistory::Period& each : row.periods) {
