@@ -63,7 +63,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       NARU_CHECK(sample.at <= message.stamp.received_at);
       history.add(sample);
       builder.add(sample);
-      job.add("car", message.stamp.received_at, {sample});
+      job.add({sample});
     }
   }
   NARU_CHECK(is_json(history.finish(false, false)));

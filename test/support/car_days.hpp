@@ -15,6 +15,7 @@ namespace naru::broker::car_days {
 
 inline constexpr WallMillis second = 1'000, minute = 60 * second, hour = 60 * minute;
 inline constexpr WallMillis day_start = 1'767'225'600'000;
+inline constexpr double unmeasured_m_max = 500;  // In a complete distance, as the guide states.
 
 inline StateLeaf leaf(BytesView name, Bytes value) {
   return {Bytes{name} + '\0', std::move(value)};
@@ -55,12 +56,16 @@ struct Message {
 inline DistanceAnswer measure(const DistanceQuery& query, std::span<const Message> messages) {
   DistanceJob job{query};
   for (const Message& message : messages) {
-    if (message.samples.back().at + 2 * hour >= query.range.from)
-      job.add("telemetry", message.received_at, message.samples);
+    if (message.samples.back().at + 2 * hour >= query.range.from) job.add(message.samples);
   }
   while (!job.run(100).value()) {
   }
   return job.finish();
+}
+
+inline bool bounds(const DistanceAnswer& answer, double metres) {
+  return static_cast<double>(answer.metres_min) <= metres &&
+         metres <= static_cast<double>(answer.metres_max);
 }
 
 struct RecordedTrip {

@@ -1,7 +1,8 @@
 // broker/api/history/device_distance.cpp
 //
 // /v1/devices/DEVICE/distance: reads a device's samples for a DistanceJob, and runs that on the
-// reader thread in short steps.
+// reader thread in short steps. If the distance stays open, and the search may have missed a late
+// report, it is repeated through all later records.
 #include "broker/api/call/ask.hpp"
 #include "broker/api/history/history_routes.hpp"
 #include "broker/api/history/sample_search.hpp"
@@ -65,12 +66,11 @@ Error distance_timeout() {
 awaitable<Result<void>> add_samples(Control* control, SampleSearch search,
                                     std::shared_ptr<DistanceJob> job, Patience patience) {
   constexpr WallMillis hour = 3'600'000;
-  constexpr std::array look_backs{2 * hour, 26 * hour, 8 * 24 * hour};
+  constexpr std::array look_backs{2 * hour, 26 * hour, distance_search_ms, WallMillis{UINT64_MAX}};
   const WallMillis from = search.times.from;
   const std::shared_ptr<SampleSearch::Findings> findings = search.findings;
-  search.take = [job](BytesView stream, WallMillis received_at, const auto& samples) {
-    job->add(stream, received_at, samples);
-  };
+  search.take = [job](const auto& samples) { job->add(samples); };
+  search.needs_later = [job](WallMillis searched_to) { return job->needs_later(searched_to); };
   for (std::size_t round = 0;; ++round) {
     auto searching = search_samples(control, search, patience);
     const Result<bool> is_complete = co_await std::move(searching);
@@ -83,7 +83,6 @@ awaitable<Result<void>> add_samples(Control* control, SampleSearch search,
     search.received_before = search.times.from;
     search.times.from = from - std::min(from, look_backs.at(round));
     search.findings = std::make_shared<SampleSearch::Findings>();
-    search.take = [job](BytesView, WallMillis, const auto& samples) { job->add_earlier(samples); };
   }
 }
 
@@ -103,6 +102,26 @@ awaitable<Result<DistanceAnswer>> run_distance_job(Control* control,
     if (const std::optional<DistanceAnswer>& done = *answer) co_return *done;
   }
   co_return distance_timeout();
+}
+
+awaitable<Result<DistanceAnswer>> measure_distance(Call call, SampleSearch search,
+                                                   DistancePlan plan) {
+  const auto job = std::make_shared<DistanceJob>(plan.query);
+  auto reading =
+      add_samples(call.control, search, job, Patience{call.request, device_scan_seconds});
+  const Result<void> read = co_await std::move(reading);
+  if (!read) co_return read.error();
+  const SampleSearch::Findings& findings = *search.findings;
+  if (!findings.has_stream && (plan.has_state || !findings.has_rule)) {
+    co_return Error{Errc::not_found,
+                    "no stream has the reports of this device; define a stream, and a rule that "
+                    "writes the reports to it with the device's id as its key"};
+  }
+  // The erasure of a whole device leaves no note of its times.
+  if (findings.is_expired || (findings.has_passed_erased && !job->has_samples()))
+    job->note_expired();
+  auto running = run_distance_job(call.control, job, Patience{call.request, device_scan_seconds});
+  co_return co_await std::move(running);
 }
 
 }  // namespace
@@ -126,24 +145,17 @@ Answer get_device_distance(Call call) {
   const Result<DistancePlan> plan = co_await std::move(asking);
   if (!plan) co_return refuse(plan.error());
 
-  const auto job = std::make_shared<DistanceJob>(plan->query);
-  auto reading =
-      add_samples(call.control, *search, job, Patience{call.request, device_scan_seconds});
-  const Result<void> read = co_await std::move(reading);
-  if (!read) co_return refuse(read.error());
-  const SampleSearch::Findings& findings = *search->findings;
-  if (!findings.has_stream && (plan->has_state || !findings.has_rule)) {
-    co_return refuse(404,
-                     "no stream has the reports of this device; define a stream, and a rule that "
-                     "writes the reports to it with the device's id as its key");
+  auto measuring = measure_distance(call, *search, *plan);
+  Result<DistanceAnswer> answer = co_await std::move(measuring);
+  if (answer && answer->status == DistanceStatus::waiting && search->findings->may_miss_late) {
+    search->is_exhaustive = true;
+    search->findings = std::make_shared<SampleSearch::Findings>();
+    auto repeating = measure_distance(call, *search, *plan);
+    Result<DistanceAnswer> repeated = co_await std::move(repeating);
+    if (repeated) answer = std::move(repeated);  // The first bounds hold without later reports.
   }
-  auto running = run_distance_job(call.control, job, Patience{call.request, device_scan_seconds});
-  Result<DistanceAnswer> answer = co_await std::move(running);
   if (!answer) co_return refuse(answer.error());
-  // The erasure of a whole device leaves no note of its times.
-  if (findings.is_expired || (findings.has_passed_erased && !job->has_samples()))
-    answer->status = DistanceStatus::cut;
-  std::vector<HistoryWarning> warnings = findings.list();
+  std::vector<HistoryWarning> warnings = search->findings->list();
   if (answer->is_odometer_behind) warnings.push_back(odometer_warning);
   Bytes body = distance_json(plan->query, plan->is_defined, *answer);
   co_return HttpResponse{200, with_history_warnings(std::move(body), warnings), {}};

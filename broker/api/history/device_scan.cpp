@@ -58,6 +58,9 @@ Result<ScanProgress> scan_device_step(const storage::KvStore& store, const Devic
                            decode_original(row, message);
     if (rows->value().empty()) progress.has_passed_erased = true;
     if (is_wanted && row.sequence == 1) progress.may_be_trimmed = false;  // Its very first record.
+    if (scan.until != UINT64_MAX && (is_wanted || decode_original(row, message)) &&
+        message.stamp.received_at > scan.until)
+      return end_at(End::stopped, offset);
     if (is_wanted && !visit(row, message)) return end_at(End::stopped, offset);
     if (RequestClock::of_thread().now() >= deadline) return end_at(End::timed_out, offset + 1);
   }

@@ -21,7 +21,8 @@ struct DeviceScan {
   std::uint64_t end = 0;    // After the device's newest record.
   std::uint64_t next = 0;   // The offset to read next, or 0 to begin at `start`.
   WallMillis since = 0;
-  bool may_be_trimmed = false;  // Cleared once it is certain that no trim has cut the range.
+  bool may_be_trimmed = false;    // Cleared once it is certain that no trim has cut the range.
+  WallMillis until = UINT64_MAX;  // The scan ends at a later record of any device.
 
   bool has_records() const { return first < end; }
 };

@@ -1,7 +1,7 @@
 // broker/api/history/sample_search.hpp
 //
 // Finds the samples that a device has measured in a range of time, in the streams that hold its
-// telemetry.
+// telemetry. It reads on until the device has caught up, and then only its LateUploads.
 //
 // A coroutine on shard 0 of the lane's leader. Takes about device_scan_seconds at most.
 #pragma once
@@ -19,6 +19,7 @@ struct SampleSearch {
     bool has_stream = false;         // Set if a stream has, or has had, records of the device.
     bool has_first_record = false;   // Set by the device's very first record of a stream.
     bool has_passed_erased = false;  // As in ScanProgress.
+    bool may_miss_late = false;  // Set if it has skipped records that LateUploads does not cover.
   };
 
   Bytes device;
@@ -28,8 +29,9 @@ struct SampleSearch {
   WallMillis received_before = UINT64_MAX;  // The search ends at the first later record.
   // Gets all samples of each record that was received from `times.from` on, also those outside
   // `times`. Runs on the reader thread.
-  std::function<void(BytesView stream, WallMillis received_at, const std::vector<TimedSample>&)>
-      take{};
+  std::function<void(const std::vector<TimedSample>&)> take{};
+  // If set, the search goes on while this returns true for a record's time of receipt.
+  std::function<bool(WallMillis)> needs_later{};
   std::shared_ptr<Findings> findings = std::make_shared<Findings>();  // The search sets them.
 
   // Makes the search call `take_one` for each sample within `times`.

@@ -25,6 +25,8 @@ Bytes distance_json(const DistanceQuery& query, bool is_defined, const DistanceA
   json.number("to", query.range.to);
   json.raw("distance_m",
            answer.source != DistanceSource::none ? std::to_string(answer.metres) : "");
+  json.number("distance_min_m", answer.metres_min);
+  json.number("distance_max_m", answer.metres_max);
   json.text("distance_source", sources.at(static_cast<std::size_t>(answer.source)));
   json.text("status", statuses.at(static_cast<std::size_t>(answer.status)));
   json.raw("reported_until", answer.reported_until ? std::to_string(*answer.reported_until) : "");

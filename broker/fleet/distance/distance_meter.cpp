@@ -3,204 +3,130 @@
 
 #include <cmath>
 
-#include "broker/fleet/device/signal_spread.hpp"
+#include "broker/fleet/alert/sample_rhythm.hpp"
 #include "storage/base/invariant.hpp"
 
 namespace naru::broker {
 namespace {
 
-constexpr WallMillis parked_pause_max = 65 * 60'000;  // Parked cars report hourly, or more often.
-// How far a vehicle gets from its parking place before its first report.
-constexpr std::int64_t departure_mm_max = 1'000'000;
-
-bool has_fix(const TripSample& sample) {
-  return sample.position && sample.position_at == sample.at;
-}
-
-bool has_reading(const TripSample& sample) {
-  return sample.odometer_mm && sample.odometer_at == sample.at;
+bool is_listed_gap(const Waypoint& earlier, const Waypoint& later) {
+  constexpr WallMillis parked_pause_max = 65 * 60'000;  // Parked cars report hourly, or more often.
+  const WallMillis pause = later.at - earlier.at;
+  double moved_m = later.line_m - earlier.line_m;
+  if (earlier.has_reading() && later.has_reading())
+    moved_m =
+        std::max(moved_m, static_cast<double>(later.odometer_mm - earlier.odometer_mm) / 1000);
+  return pause > road_interval_max && (earlier.moves || pause > parked_pause_max ||
+                                       moved_m > (later.moves ? departure_m_max : parked_drift_m));
 }
 
 }  // namespace
 
-DistanceMeter::DistanceMeter(const DistanceQuery& query, Progress progress)
-    : query_(query),
-      progress_(progress),
-      drives_(query),
-      odometer_(query.range.from, query.range.to),
-      fixes_(query.range.from, query.range.to) {}
-
-Motion DistanceMeter::follow_motion(const TripSample& sample) {
-  constexpr double pace_max = 1e6;
-  const Motion previous = last_.value_or(Motion{sample.at});
+Waypoint DistanceMeter::make_waypoint(const TripSample& sample) {
+  constexpr double speed_max = 1e6;
+  constexpr double moving_speed_min = 3;    // A receiver at rest reports small speeds.
+  constexpr WallMillis moving_ms = 30'000;  // The line advances only by steps that exceed drift.
+  const std::uint64_t line_mm = line_.distance_mm;
   extend_trip(line_, sample, false);
-  Motion motion = previous;
-  motion.at = sample.at;
-  motion.fixes_mm = static_cast<std::int64_t>(line_.distance_mm);
+  Waypoint point{.at = sample.at,
+                 .line_m = static_cast<double>(line_.distance_mm) / 1000,
+                 .place = line_.last ? line_.last->point() : GeoPoint{},
+                 .has_fix = sample.position && sample.position_at == sample.at,
+                 .is_dated = sample.is_device_time};
+  if (line_.distance_mm > line_mm) moved_at_ = sample.at;
+  if (sample.odometer_mm && sample.odometer_at == sample.at) {
+    point.odometer_mm = static_cast<std::int64_t>(*sample.odometer_mm);
+    if (shown_mm_ != 0 && point.odometer_mm > shown_mm_) moved_at_ = sample.at;
+    shown_mm_ = point.odometer_mm;
+  }
   if (sample.speed.is_number() && std::isfinite(sample.speed.number())) {
-    motion.pace = sample.is_at_rest() ? 0 : std::min(std::abs(sample.speed.number()), pace_max);
+    const double speed = std::min(std::abs(sample.speed.number()), speed_max);
+    point.moves = speed >= moving_speed_min;
+    point.speed = point.moves ? static_cast<float>(speed) : 0;
   } else {
-    const bool moves =
-        has_fix(sample) ? motion.fixes_mm != previous.fixes_mm : drives_.is_driving();
-    motion.pace = moves ? 1 : 0;
+    point.moves = (moved_at_ != 0 && sample.at < moved_at_ + moving_ms) ||
+                  (!point.has_fix && drives_.is_driving());
   }
-  WallMillis millis = motion.at - previous.at;
-  if (!motion.moves() || !previous.moves()) {
-    millis = std::min(millis, drive_step_ms_);  // It has stood for the rest of the pause.
-  } else if (millis > signal_spread_ms) {
-    drive_step_ms_ = std::min(millis, drive_step_ms_max);
-  }
-  motion.travel += static_cast<double>(millis) * (previous.pace + motion.pace) / 2;
-  return motion;
+  return point;
 }
 
-WallMillis DistanceMeter::follow_rhythm(WallMillis at) {
-  const WallMillis longest = usual_ms_ == 0 ? gap_step_ms_max : longest_usual_pause(usual_ms_);
-  if (last_ && at <= usual_at_ + signal_spread_ms) return longest;
-  if (last_) usual_ms_ = usual_ms_after(usual_ms_, at - usual_at_);
-  usual_at_ = at;
-  return longest;
-}
-
-DistanceMeter::Pause DistanceMeter::judge_pause(const Motion& motion, const TripSample& sample) {
-  const WallMillis longest_usual = follow_rhythm(motion.at);
-  const TimeSpan& range = query_.range;
-  if (!last_) {
-    // A device that first reports within the range is new, if it stands or the range has no start.
-    const bool is_new = motion.at <= range.to && (!motion.moves() || range.from == 0);
-    return is_new || motion.at <= range.from + longest_usual_pause(0) ? Pause::usual : Pause::gap;
-  }
-  const WallMillis pause = motion.at - last_->at;
-  if (pause <= longest_usual) return Pause::usual;
-  if (last_->moves()) return Pause::gap;
-  std::int64_t moved_mm = std::abs(motion.fixes_mm - last_->fixes_mm);
-  // The first reading after a stop also has the last part of the drive.
-  const std::optional<GaugeReading> reading = counter_.last();
-  const bool is_read = has_reading(sample) && reading && reading->motion.travel == last_->travel;
-  if (is_read) {
-    const auto shown_mm = static_cast<std::int64_t>(sample.odometer_mm.value_or(0));
-    moved_mm = std::max(moved_mm, std::abs(shown_mm - static_cast<std::int64_t>(shown_mm_)));
-  }
-  // Just after the range, a short way can also be the last one of its rental, as down a ramp.
-  const bool may_depart =
-      motion.moves() && motion.at <= std::max(range.to, progress_.followed_until);
-  if (may_depart ? moved_mm > departure_mm_max : moved_mm != 0 || motion.moves()) return Pause::gap;
-  if (pause > parked_pause_max) return is_read ? Pause::silent : Pause::gap;
-  return has_fix(sample) || has_reading(sample) ? Pause::usual : Pause::unproven;
+// Close fixes are thinned, because their noise would lengthen the line.
+bool DistanceMeter::can_replace_last(const Waypoint& next) const {
+  constexpr WallMillis thinned_ms_max = 5'000;
+  if (points_.size() < 2) return false;
+  const Waypoint &first = points_[points_.size() - 2], &last = points_.back();
+  const auto has_end = [&](WallMillis end) { return first.at < end && end < next.at; };
+  if (has_end(query_.range.from) || has_end(query_.range.to) || first.moves != last.moves ||
+      last.moves != next.moves || last.is_dated != next.is_dated ||
+      (last.has_fix && !next.has_fix) || (last.has_reading() && !next.has_reading()))
+    return false;
+  const WallMillis millis = next.at - first.at;
+  const double line_m = next.line_m - first.line_m;
+  if (millis <= thinned_ms_max) return line_m <= reach_m(static_cast<double>(millis));
+  return !next.moves && line_m == 0 && first.odometer_mm == next.odometer_mm &&
+         (next.has_reading() || (first.has_fix && next.has_fix));
 }
 
 void DistanceMeter::list_gap(WallMillis from, WallMillis to) {
   const TimeSpan gap{std::max(from, query_.range.from), std::min(to, query_.range.to)};
-  if (gap.from >= gap.to) return;
-  if (gaps_.size() < distance_gaps_max) return gaps_.push_back(gap);
-  gaps_.back().to = gap.to;
-}
-
-void DistanceMeter::read_gauges(const Motion& motion, const TripSample& sample) {
-  fixes_.note_step(last_, motion);
-  odometer_.note_step(last_, motion);
-  if (has_fix(sample)) fixes_.note_reading({motion, motion.fixes_mm});
-  if (!has_reading(sample)) return;
-  shown_mm_ = sample.odometer_mm.value_or(0);
-  const std::size_t estimates = counter_.estimates();
-  const bool is_after_range = odometer_.end.after().has_value();
-  for (const GaugeReading& reading : counter_.add(motion, shown_mm_, sample.is_device_time)) {
-    odometer_.note_reading(reading);
-  }
-  if (counter_.estimates() != estimates && motion.at > query_.range.from && !is_after_range)
-    is_estimated_ = true;
+  if (gap.from < gap.to) gaps_.push_back(gap);
 }
 
 bool DistanceMeter::add(const TimedSample& sample) {
-  NARU_INVARIANT(!last_ || sample.at >= last_->at);
-  const TripSample measured = drives_.add(sample);
-  Motion motion = follow_motion(measured);
-  const Pause pause = judge_pause(motion, measured);
-  if (pause == Pause::silent || pause == Pause::gap) list_gap(last_ ? last_->at : 0, motion.at);
-  if (motion.at > progress_.uploaded_until) {
-    const bool is_doubtful = pause == Pause::unproven && motion.at > progress_.followed_until;
-    if (pause == Pause::gap) ++motion.open_gaps;
-    if (pause == Pause::gap || is_doubtful) ++motion.open_pauses;
+  NARU_INVARIANT(points_.empty() || sample.at >= points_.back().at);
+  const Waypoint point = make_waypoint(drives_.add(sample));
+  // The line takes back a wild fix.
+  for (auto each = points_.rbegin(); each != points_.rend() && each->line_m > point.line_m;
+       ++each) {
+    each->line_m = point.line_m;
+    each->has_fix = false;
   }
-  read_gauges(motion, measured);
-  if (!first_) first_ = motion;
-  last_ = motion;
-  if (motion.at <= query_.range.from) open_gaps_at_start_ = motion.open_gaps;
-  if (motion.at < query_.range.to) return true;
-  if (!open_gaps_at_end_) open_gaps_at_end_ = motion.open_gaps;
-  // An odometer that is read only with the ignition on must not keep the answer waiting.
-  after_range_.add(motion.at);
-  is_closed_ = after_range_.total_ms() >= OnlineTime::settle_ms;
-  return !is_closed_;
+  if (!points_.empty() && is_listed_gap(points_.back(), point))
+    list_gap(points_.back().at, point.at);
+  if (can_replace_last(point)) points_.pop_back();
+  points_.push_back(point);
+  if (!closed_at_ && point.at >= query_.range.to && (point.has_fix || point.has_reading()))
+    closed_at_ = point.at;
+  return !closed_at_ || point.at < *closed_at_ + distance_read_on_ms;
 }
 
-bool DistanceMeter::has_odometer() const {
-  const RangeEnd &start = odometer_.start, &end = odometer_.end;
-  return end.before() && (start.after() || start.is_at_reading() || !is_closed_);
+bool DistanceMeter::is_end_open(Limits limits) const {
+  if (points_.empty()) return true;
+  const Waypoint& last = points_.back();
+  const WallMillis end = query_.range.to;
+  if (last.at < end)
+    return !limits.is_end_erased || last.moves || last.at + road_interval_max < end;
+  // An undated report after a pause can be the first of a buffer, which its successors will show.
+  constexpr WallMillis upload_ms = 30'000;
+  const auto after = std::ranges::lower_bound(points_, end, {}, &Waypoint::at);
+  return after != points_.begin() && !after->is_dated && after->at > end &&
+         after->at > std::prev(after)->at + road_interval_max && query_.now < after->at + upload_ms;
 }
 
-// Before the first reading and after the last one, the fixes give the way.
-std::int64_t DistanceMeter::odometer_at(const RangeEnd& end, const RangeEnd& of_fixes) const {
-  const std::optional<GaugeReading>& nearest = end.before() ? end.before() : end.after();
-  if ((end.before() && end.after()) || !nearest || nearest->motion.travel == end.travel())
-    return end.mm();
-  return nearest->mm + of_fixes.mm() - nearest->motion.fixes_mm;
-}
+DistanceMeter::Measured DistanceMeter::finish(Limits limits) {
+  const auto [from, to] = query_.range;
+  Measured measured{measure_range(points_, query_.range)};
+  const WallMillis first = points_.empty() ? to : std::min(points_.front().at, to);
+  const WallMillis last = points_.empty() ? to : std::clamp(points_.back().at, from, to);
+  // A device without an earlier sample has stood, if it stands at its first one.
+  const bool has_stood = !points_.empty() && points_.front().at <= to && !limits.is_start_expired &&
+                         (!points_.front().moves || from == 0);
+  measured.is_start_open = first > from && !has_stood;
+  measured.is_end_open = is_end_open(limits);
+  if (measured.is_start_open) measured.way += Way::unseen(static_cast<double>(first - from));
+  if (measured.is_end_open) measured.way += Way::unseen(static_cast<double>(to - last));
 
-bool DistanceMeter::is_odometer_decided(const RangeEnd& end) const {
-  const bool is_start = &end == &odometer_.start;
-  const std::optional<GaugeReading>&before = end.before(), &after = end.after();
-  if (end.is_at_reading()) return true;
-  if (!before) return after && after->motion.open_gaps == 0;
-  if (!after) {
-    const Motion last = last_.value_or(Motion{});
-    if (is_closed_) return before->motion.open_gaps == last.open_gaps;
-    return before->motion.open_pauses == last.open_pauses && before->motion.travel == last.travel;
-  }
-  if (before->mm == after->mm || before->motion.open_pauses == after->motion.open_pauses)
-    return true;
-  const GaugeReading& outside = is_start ? *before : *after;
-  if (!end.is_parked_at(outside.motion) || end.mm() != outside.mm) return false;
-  if (is_start) return true;
-  // Somebody else can have moved the car since the end. A buffer would show that.
-  constexpr WallMillis handover_ms_min = 60'000;
-  const bool had_time = outside.motion.at > query_.range.to + handover_ms_min;
-  return drives_.next_handover().value_or(UINT64_MAX) >= outside.motion.at &&
-         !(had_time && progress_.may_be_uploading);
-}
-
-bool DistanceMeter::is_decided(DistanceSource source) const {
-  if (!last_ || (!open_gaps_at_end_ && !is_closed_)) return false;
-  const bool is_whole = open_gaps_at_end_.value_or(last_->open_gaps) == open_gaps_at_start_;
-  if (source != DistanceSource::odometer) return is_whole;
-  return is_odometer_decided(odometer_.start) && is_odometer_decided(odometer_.end) &&
-         (is_whole || !is_estimated_);
-}
-
-DistanceAnswer DistanceMeter::finish() {
-  const auto positive = [](std::int64_t mm) {
-    return static_cast<std::uint64_t>(std::max<std::int64_t>(0, mm));
-  };
-  DistanceAnswer answer;
-  const std::uint64_t by_fixes = positive(fixes_.end.mm() - fixes_.start.mm());
-  std::uint64_t mm = by_fixes;
-  if (has_odometer()) {
-    answer.source = DistanceSource::odometer;
-    mm = positive(odometer_at(odometer_.end, fixes_.end) -
-                  odometer_at(odometer_.start, fixes_.start));
-    answer.is_odometer_behind = by_fixes > 2 * mm + odometer_lag_mm_max;
-  } else if (fixes_.end.before()) {
-    answer.source = DistanceSource::positions;
-  }
-  answer.metres = (mm + 500) / 1000;
-  answer.status = is_decided(answer.source) ? DistanceStatus::complete : DistanceStatus::waiting;
-  if (last_) answer.reported_until = std::min(last_->at, query_.range.to);
-  const WallMillis silent_since = last_ ? last_->at : 0;
-  const WallMillis end = std::min(query_.range.to, query_.now);
-  if (end > silent_since + longest_usual_pause(usual_ms_)) list_gap(silent_since, end);
-  answer.gaps = std::move(gaps_);
-  answer.drives = drives_.finish();
-  return answer;
+  if (!points_.empty()) measured.reported_until = std::min(points_.back().at, to);
+  const WallMillis end = std::min(to, query_.now);
+  const WallMillis interval =
+      points_.size() < 2 ? 0 : points_.back().at - points_[points_.size() - 2].at;
+  if (end > last && end - last > std::min(longest_usual_pause(interval), road_interval_max))
+    list_gap(last, end);
+  if (measured.is_start_open && std::min(first, end) > from + longest_usual_pause(0))
+    measured.gaps.push_back({from, std::min(first, end)});
+  measured.gaps.insert(measured.gaps.end(), gaps_.begin(), gaps_.end());
+  measured.drives = drives_.finish();
+  return measured;
 }
 
 }  // namespace naru::broker

@@ -10,6 +10,10 @@
 namespace naru::broker {
 
 inline constexpr std::size_t distance_gaps_max = 1'000, distance_drives_max = 10'000;
+// How far from the range a fix or a reading is searched for.
+inline constexpr WallMillis distance_search_ms = 8 * 24 * WallMillis{3'600'000};
+// The samples count for this long after the first fix or reading that follows the range.
+inline constexpr WallMillis distance_read_on_ms = 900'000;
 
 using TimeSpan = MeasurementTimes::Span;
 
@@ -26,9 +30,9 @@ struct DistanceQuery {
 };
 
 enum class DistanceStatus : std::uint8_t {
-  complete,
-  waiting,  // The device may still upload samples that decide the metres.
-  cut,      // Retention or an erasure has deleted such samples.
+  complete,  // The samples bound the metres to within the stated error.
+  waiting,   // They do not, and the device may still upload samples that do.
+  cut,       // Retention or an erasure has deleted such samples.
 };
 
 enum class DistanceSource : std::uint8_t { none, odometer, positions };
@@ -36,7 +40,7 @@ enum class DistanceSource : std::uint8_t { none, odometer, positions };
 struct DistanceAnswer {
   DistanceStatus status = DistanceStatus::waiting;
   DistanceSource source = DistanceSource::none;
-  std::uint64_t metres = 0;
+  std::uint64_t metres = 0, metres_min = 0, metres_max = 0;
   bool is_odometer_behind = false;           // Set if the positions show a far longer way.
   std::optional<WallMillis> reported_until;  // At most the end of the range.
   std::vector<TimeSpan> gaps;                // Within the range, oldest first.

@@ -106,16 +106,4 @@ std::vector<Bytes> DriveFinder::finish() {
   return std::move(drives_);
 }
 
-std::optional<WallMillis> DriveFinder::next_handover() const {
-  const DeviceTags present = decode_tags(row_or_null(query_.tags_row));
-  const std::vector<Bytes>& keys = query_.trip().carried_tags;
-  for (const TagHistory::Period& change : tag_history_.periods) {
-    if (change.until < query_.range.to) continue;
-    const DeviceTags after = select_tags(tag_history_.rewind(present, change.until), keys);
-    const auto is_set = [&](const DeviceTag& tag) { return after.find(tag.key) != nullptr; };
-    if (std::ranges::any_of(change.tags.tags, is_set)) return change.until;
-  }
-  return std::nullopt;
-}
-
 }  // namespace naru::broker

@@ -28,10 +28,6 @@ class DriveFinder {
   // Call once, after the last sample. Returns the JSON of the trips.
   std::vector<Bytes> finish();
 
-  // Returns the first time from the end of the range on at which a carried tag was set, as by the
-  // next rental.
-  std::optional<WallMillis> next_handover() const;
-
  private:
   enum class Phase : std::uint8_t { before, within, after };
 

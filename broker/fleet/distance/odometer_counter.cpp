@@ -2,6 +2,7 @@
 #include "broker/fleet/distance/odometer_counter.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "broker/fleet/alert/open_trip.hpp"
 
@@ -18,18 +19,13 @@ std::int64_t next_power_of_ten(std::int64_t value) {
 
 }  // namespace
 
-std::optional<GaugeReading> OdometerCounter::last() const {
-  if (!known_) return std::nullopt;
-  return GaugeReading{known_->motion, total_mm_};
-}
-
-GaugeReading OdometerCounter::count(const Shown& shown, std::int64_t step_mm) {
+CountedReading OdometerCounter::count(const Shown& shown, std::int64_t step_mm) {
   const WallMillis since = known_ && known_->mm == shown.mm ? known_->since : shown.since;
   known_ = Shown{shown.motion, shown.mm, since};
   doubtful_.reset();
   total_mm_ += step_mm;
   if (step_mm != 0) last_rise_mm_ = step_mm;
-  return {shown.motion, total_mm_};
+  return {shown.motion.point, total_mm_, std::exchange(is_estimated_, false)};
 }
 
 std::int64_t OdometerCounter::step_across(const Shown& known, const Shown& jump) {
@@ -43,13 +39,13 @@ std::int64_t OdometerCounter::step_across(const Shown& known, const Shown& jump)
   if (has_restarted && rest < known.mm / 100 && static_cast<double>(rest + jump.mm) <= reach)
     return rest + jump.mm;
   if (!has_restarted && fall > 0 && fall <= last_rise_mm_) return -fall;  // `known` was a spike.
-  ++estimates_;
+  is_estimated_ = true;
   return has_restarted ? std::max(jump.mm, by_fixes) : by_fixes;
 }
 
-OdometerCounter::Counted OdometerCounter::add(const Motion& motion, std::uint64_t shown_mm,
+OdometerCounter::Counted OdometerCounter::add(const Motion& motion, std::int64_t shown_mm,
                                               bool is_device_time) {
-  const Shown shown{motion, static_cast<std::int64_t>(shown_mm), motion.at};
+  const Shown shown{motion, shown_mm, motion.at};
   if (!known_) return {count(shown, 0)};
   const auto follows = [&](const Shown& earlier) {
     const std::uint64_t reach = longest_drive_mm(motion.at - earlier.since, is_device_time);
@@ -59,7 +55,7 @@ OdometerCounter::Counted OdometerCounter::add(const Motion& motion, std::uint64_
   const Shown known = *known_;
   const std::optional<Shown> jump = doubtful_;
   if (jump && shown.mm != jump->mm && follows(*jump) && (jump->mm > known.mm || !follows(known))) {
-    const GaugeReading confirmed = count(*jump, step_across(known, *jump));
+    const CountedReading confirmed = count(*jump, step_across(known, *jump));
     return {confirmed, count(shown, shown.mm - jump->mm)};
   }
   if (jump && shown.mm == jump->mm) return {};

@@ -8,21 +8,32 @@
 #pragma once
 
 #include <boost/container/static_vector.hpp>
+#include <optional>
 
-#include "broker/fleet/distance/gauge.hpp"
+#include "storage/base/clock.hpp"
 
 namespace naru::broker {
 
+// What the waypoints up to one of them say about a device's movement.
+struct Motion {
+  std::uint32_t point = 0;  // Its place among the waypoints.
+  WallMillis at = 0;
+  double travel = 0;          // The integral of the speed over milliseconds.
+  std::int64_t fixes_mm = 0;  // The line through the fixes.
+};
+
+struct CountedReading {
+  std::uint32_t point = 0;
+  std::int64_t total_mm = 0;
+  bool is_estimated = false;  // Set if the readings did not give the step to this one.
+};
+
 class OdometerCounter {
  public:
-  using Counted = boost::container::static_vector<GaugeReading, 2>;
+  using Counted = boost::container::static_vector<CountedReading, 2>;
 
   // Returns the readings that count from now on, oldest first. REQUIRES: the times do not fall.
-  Counted add(const Motion& motion, std::uint64_t shown_mm, bool is_device_time);
-  // Returns the last reading that has counted, if there is one.
-  std::optional<GaugeReading> last() const;
-  // The number of steps whose length the readings did not give.
-  std::size_t estimates() const { return estimates_; }
+  Counted add(const Motion& motion, std::int64_t shown_mm, bool is_device_time);
 
  private:
   struct Shown {
@@ -31,12 +42,12 @@ class OdometerCounter {
     WallMillis since = 0;  // When it first had this value.
   };
 
-  GaugeReading count(const Shown& shown, std::int64_t step_mm);
+  CountedReading count(const Shown& shown, std::int64_t step_mm);
   std::int64_t step_across(const Shown& known, const Shown& jump);
 
   std::optional<Shown> known_, doubtful_;
   std::int64_t total_mm_ = 0, last_rise_mm_ = 0;
-  std::size_t estimates_ = 0;
+  bool is_estimated_ = false;  // Set by step_across(), and cleared by count().
 };
 
 }  // namespace naru::broker

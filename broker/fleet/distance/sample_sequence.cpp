@@ -5,7 +5,6 @@
 #include <tuple>
 
 #include "broker/fleet/device/geo_position.hpp"
-#include "broker/fleet/distance/online_time.hpp"
 #include "storage/base/byte_reader.hpp"
 #include "storage/base/byte_writer.hpp"
 
@@ -89,15 +88,6 @@ void SampleSequence::sort() {
     return a.at == b.at && values_of(a) == values_of(b);
   });
   entries_.erase(repeats.begin(), repeats.end());
-}
-
-WallMillis SampleSequence::followed_until() const {
-  OnlineTime online;
-  for (auto each = entries_.rbegin(); each != entries_.rend(); ++each) {
-    online.add(each->at);
-    if (online.total_ms() >= OnlineTime::settle_ms) return each->at;
-  }
-  return 0;
 }
 
 bool SampleSequence::next(TimedSample& sample) {

@@ -24,13 +24,9 @@ class SampleSequence {
   // Does nothing once is_full().
   void add(const TimedSample& sample);
   bool is_full() const;
-  bool has_device_times() const { return has_device_times_; }
 
   // Call once, after the last add().
   void sort();
-  // Returns the last time that is followed by OnlineTime::settle_ms of samples, in whatever order
-  // they have arrived, or 0. Call after sort().
-  WallMillis followed_until() const;
   // Overwrites the sample with the next one. Returns false at the end.
   bool next(TimedSample& sample);
 

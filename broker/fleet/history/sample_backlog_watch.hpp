@@ -9,6 +9,7 @@
 
 #include <algorithm>
 
+#include "broker/fleet/device/late_uploads.hpp"
 #include "storage/base/clock.hpp"
 
 namespace naru::broker {
@@ -37,6 +38,8 @@ class SampleBacklogWatch {
   static constexpr WallMillis pause_max = minute;         // A longer pause counts as this long.
   static constexpr WallMillis disorder_max = 5 * minute;  // As of a batch after a live report.
   static constexpr std::uint64_t records_min = 100;
+  // A search reads every report that is not late enough to be noted.
+  static_assert(online_min > LateUploads::delay_min);
 
   WallMillis range_end_;
   WallMillis received_at_ = 0, newest_ = 0;

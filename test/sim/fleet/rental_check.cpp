@@ -1,8 +1,8 @@
 // test/sim/fleet/rental_check.cpp
 //
 // The feature `rentals`: a tracker plays a CarDay, with its batches and late uploads, and a backend
-// bills as trips.md says. A complete distance must be the rental's true one, each rental must
-// become complete, and the recorded trips must not be longer than the odometer allows.
+// bills as trips.md says. A complete distance must be right within the stated error, each rental
+// must become complete, and the recorded trips must not be longer than the odometer allows.
 #include <nlohmann/json.hpp>
 
 #include "test/sim/fleet/parts.hpp"
@@ -100,7 +100,9 @@ class RentalCheck final : public Part {
         return plan_request(rng_.below(hour_ms));
       world_.count("rentals billed");
       if (answer.at("status") != "complete" || !answer.at("distance_m").is_number() ||
-          std::abs(answer.at("distance_m").get<double>() - rental.metres) > rental.tolerance)
+          rental.metres < answer.at("distance_min_m") || rental.metres > answer.at("distance_max_m") ||
+          std::abs(answer.at("distance_m").get<double>() - rental.metres) >
+              rental.tolerance + broker::car_days::unmeasured_m_max)
         world_.fail("a rental of " + std::to_string(rental.metres) + " m has " + reply.body);
       ++billed_;
       plan_request(0);

@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from fast_clock import DAY, FastClock
 from http_api import ApiClient, client_of, run_naru, with_api
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, wait_until
 from stepped_clock import SteppedClock
@@ -93,6 +94,44 @@ def test_a_bill_waits_for_the_ramp_of_a_garage(car, is_newest_first):
     assert "reported_until" not in car.ask("trips", end)
 
 
+@pytest.mark.parametrize("has_state", [True, False])
+def test_an_upload_counts_however_late_it_is(start_broker, join, has_state):
+    streams = DEFAULT_SECTIONS.replace("retention 48h", "retention 30d")
+    sections = f"{streams}\n{STATE_RULE}" if has_state else streams
+    node = start_broker(with_api(), sections)
+    clock = FastClock([node])
+    node.restart()
+    car = Car(node, join(node))
+    car.send(car.go(2, 0) + car.go(10))
+    first, second = car.go(20), car.go(20)
+    car.send(car.go(10) + car.go(2, 0))
+    end = f"&to={car.now}"
+
+    def park_for_a_day(with_sections):
+        node.sections = with_sections
+        node.restart()
+        for _ in range(16):
+            clock.skip(DAY // 16)
+            car.client, car.now = join(node), now() + clock.skipped * 1000 - 100_000
+            car.send(car.go(7, 0))
+
+    park_for_a_day(sections)
+    answer = car.ask(more=end)
+    assert answer["status"] == "waiting"
+    assert answer["distance_min_m"] <= 6000 < 20_000 < answer["distance_max_m"]
+    # No state sees this upload. It marks the records that a request has no reason to read.
+    park_for_a_day(streams)
+    car.send(first)
+    park_for_a_day(sections)
+    car.send(second)
+    answer = car.ask(more=end)
+    if has_state:
+        assert answer["gaps"] == [{"from": first[0]["ts"] - 10_000, "to": second[0]["ts"]}]
+        answer = car.ask(more=f"{end}&exhaustive=true")
+    assert summary(answer) == ("complete", pytest.approx(6000, abs=5), "positions")
+    assert 5700 < answer["distance_min_m"] < 6000 < answer["distance_max_m"] < 6600
+
+
 def test_the_odometer_is_read_from_days_before(start_broker, join):
     node = start_broker(with_api(), SECTIONS.replace("retention 48h", "retention 30d"))
     clock = SteppedClock(node)
@@ -140,7 +179,8 @@ def test_an_erasure_cuts_only_its_own_rental(car):
     handover = car.now
     car.send(car.go(2, 0) + car.go(5) + car.go(2, 0))
     assert car.node.api("DELETE", f"/v1/devices/car?from={car.start}&to={handover}")[0] == 200
-    assert car.ask(more=f"&to={handover}")["status"] == "cut"
+    assert summary(car.ask(more=f"&to={handover}")) == ("cut", None, None)
+    assert summary(car.ask(more=f"&to={car.now}")) == ("cut", 500, "odometer")
     car.start = handover
     assert summary(car.ask(more=f"&to={car.now}")) == ("complete", 500, "odometer")
     assert car.node.api("DELETE", "/v1/devices/car?all=true")[0] == 200

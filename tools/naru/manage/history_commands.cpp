@@ -156,7 +156,9 @@ Outcome print_device_distance(ControlClient& broker, bool json, const HistoryOpt
               {"STATUS", "status"},
               {"REPORTED UNTIL", "reported_until", time_cell},
               {"GAPS", "gaps"},
-              {"DRIVES", "drives"}},
+              {"DRIVES", "drives"},
+              {"AT LEAST", "distance_min_m"},
+              {"AT MOST", "distance_max_m"}},
              false);
   return ExitCode::done;
 }

@@ -57,13 +57,14 @@ TEST_CASE("distance: the rentals of 300 car-days are complete, right, and free o
       // Positions miss the ramps of the garages at both ends, and the step to the first fix.
       const double tolerance = day.has_odometer ? rental.tolerance : 600;
       CHECK(std::abs(static_cast<double>(answer.metres) - rental.metres) <= tolerance);
+      CHECK(bounds(answer, rental.metres));
       CHECK(distance_json(query, true, measure(query, shuffled)) == json);
     }
   }
   CHECK(100 * complete >= 99 * rentals);
 }
 
-TEST_CASE("distance: the odometer's metres of a complete answer never change") {
+TEST_CASE("distance: the bounds hold at each moment of an upload") {
   std::size_t waits = 0;
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     const CarDay day{seed, true};
@@ -75,9 +76,12 @@ TEST_CASE("distance: the odometer's metres of a complete answer never change") {
       for (; first.status != DistanceStatus::complete && next != messages.end(); ++waits) {
         query.now = next->received_at;
         first = measure(query, {messages.begin(), ++next});
+        CAPTURE(seed, rental.metres, distance_json(query, true, first));
+        CHECK(bounds(first, rental.metres));
       }
       CAPTURE(seed, distance_json(query, true, first));
-      CHECK(first.metres == measure(query, messages).metres);
+      CHECK(std::abs(static_cast<double>(first.metres) - rental.metres) <=
+            rental.tolerance + unmeasured_m_max);
     }
   }
   CHECK(waits > 500);

@@ -1,8 +1,6 @@
 // test/broker/fleet/distance/distance_job_test.cpp
 #include <catch2/catch.hpp>
 
-#include "broker/fleet/alert/tag_history.hpp"
-#include "storage/tables/schema.hpp"
 #include "test/support/car_days.hpp"
 
 namespace naru::broker::distance_job_test {
@@ -69,7 +67,7 @@ TEST_CASE("distance: two ranges divide the way between two readings") {
   CHECK(car.distance(130, 310).metres == 1'500);
 }
 
-TEST_CASE("distance: readings that bracket the range make it complete") {
+TEST_CASE("distance: a dead zone at the end leaves the bill between two readings") {
   Car car;
   car.go(0, 60, 0);
   car.go(70, 300, 10);
@@ -78,69 +76,64 @@ TEST_CASE("distance: readings that bracket the range make it complete") {
   CHECK(answer.reported_until == Car::time(300));
   CHECK(answer.metres == 2'400);
 
-  SECTION("if the car stands at the reading after it") {
-    car.report(960, 0, 7'000, 807'000);
-    answer = car.distance(30, 900);
-    CHECK(answer.status == complete);
-    CHECK(answer.metres == 7'000);
-    REQUIRE(answer.gaps.size() == 1);
-    CHECK(answer.gaps[0].from == Car::time(300));
-    CHECK(answer.gaps[0].to == Car::time(900));
-  }
-  SECTION("but not if the next renter drives") {
-    car.report(1'200, 36, 7'400, 807'400);
-    CHECK(car.distance(30, 900).status == waiting);
-  }
-  SECTION("or a buffer may be about to follow") {
-    car.report(1'500, 0, 7'300, 807'300);
-    DistanceQuery query = car.query(30, 900);
-    car.messages.back().received_at = query.now - 5 * second;
-    CHECK(measure(query, car.messages).status == waiting);
-    query.now += minute;
-    CHECK(measure(query, car.messages).status == complete);
-  }
-  SECTION("or may have driven") {
-    car.report(1'200, 0, 7'400, 807'400);
-    car.trip.tags = "rental";
-    DistanceQuery query = car.query(30, 900);
-    TagHistory history;
-    const DeviceTags first{{{"rental", "A"}}}, second_renter{{{"rental", "B"}}};
-    history.add(first, {}, Car::time(901));
-    query.tag_history_row = storage::encode_row(history);
-    CHECK(measure(query, car.messages).status == complete);
-    history.add({}, second_renter, Car::time(1'000));
-    query.tag_history_row = storage::encode_row(history);
-    query.tags_row = storage::encode_row(second_renter);
-    CHECK(measure(query, car.messages).status == waiting);
-  }
+  car.metres = 7'000;
+  car.go(1'200, 9'000, 0);
+  answer = car.distance(30, 900);
+  CHECK(answer.status == waiting);
+  CHECK((bounds(answer, 2'400) && bounds(answer, 7'000) && !bounds(answer, 7'500)));
+  REQUIRE(answer.gaps.size() == 1);
+  CHECK(answer.gaps[0].from == Car::time(300));
+  CHECK(answer.gaps[0].to == Car::time(900));
+  CHECK(car.distance(30, 1'300).status == complete);
+  car.trip = drive_definition(false);
+  CHECK(car.distance(30, 1'300).status == waiting);
 }
 
-TEST_CASE("distance: a gap that is never filled stops mattering while the car is parked") {
+TEST_CASE("distance: an old reading is not shared out over an unseen drive") {
   Car car;
-  car.trip = drive_definition(false);
+  car.go(0, 60, 0);
+  car.metres = 20'000;
+  car.go(3'700, 3'800, 0);
+  const DistanceAnswer answer = car.distance(1'800, 3'750);
+  CHECK(answer.status == waiting);
+  CHECK((bounds(answer, 0) && bounds(answer, 20'000)));
+}
+
+TEST_CASE("distance: the fixes divide the way of an odometer that catches up") {
+  Car car;
   car.go(0, 60, 0);
   car.go(70, 300, 10);
-  car.metres += 3'000;
-  car.go(610, 610, 0);
-  for (WallMillis reports = 1; reports <= 3; ++reports) {
-    CHECK(car.distance(30, 700).status == waiting);
-    car.go(610 + 1'800 * reports, 610 + 1'800 * reports, 0);
+  for (WallMillis at = 310; at <= 1'400; at += 10) {
+    car.metres += at <= 1'300 ? 100 : 0;
+    car.report(at, at <= 1'300 ? 36 : 0, car.metres, 802'400);
   }
-  const DistanceAnswer answer = car.distance(30, 700);
+  DistanceAnswer answer = car.distance(30, 1'350);
+  CHECK(answer.status == waiting);
+  CHECK(bounds(answer, 12'400));
+  car.go(1'410, 1'420, 0);
+  answer = car.distance(30, 1'350);
   CHECK(answer.status == complete);
-  CHECK(answer.source == DistanceSource::positions);
-  CHECK(answer.metres == 5'400);
+  CHECK(answer.metres == 12'400);
 }
 
-TEST_CASE("distance: an upload in progress keeps its gap open") {
+TEST_CASE("distance: a buffer without times is not taken for the time of its upload") {
   Car car;
-  car.trip = drive_definition(false);
-  car.go(0, 300, 10);
-  for (WallMillis at = 0; at < 1'800; at += 10) {  // Its buffer comes newest first, and slowly.
-    car.go(4'000 + at, 4'000 + at, 0);
-    car.report(3'990 - at, 0, car.metres, {});
+  car.trip = drive_definition(GENERATE(false, true));
+  car.go(0, 60, 0);
+  const std::size_t live = car.messages.size();
+  car.go(1'000, 1'020, 0);
+  car.go(1'030, 2'020, 10);
+  for (std::size_t i = 0; i < car.messages.size(); ++i) {
+    TimedSample& sample = car.messages[i].samples[0];
+    sample.is_device_time = false;
+    if (i >= live) sample.at = Car::time(5'000) + i;
   }
-  CHECK(car.distance(0, 400).status == waiting);
+  const DistanceAnswer answer = car.distance(30, 3'000);
+  CHECK(answer.status == waiting);
+  CHECK(bounds(answer, 10'000));
+  CHECK(car.distance(30, 5'000).status == waiting);
+  car.messages.erase(car.messages.begin(), car.messages.begin() + static_cast<long>(live));
+  CHECK(car.distance(30, 3'000).status == waiting);
 }
 
 TEST_CASE("distance: a speed of 0 does not show that a car has stayed at a barrier") {
@@ -181,6 +174,9 @@ TEST_CASE("distance: an erasure cuts its own range, and adds nothing to the next
     car.go(1'030, 1'100, 10);
     car.go(1'110, 1'200, 0);
     CHECK(car.distance(70, 1'000).status == cut);
+    CHECK(car.distance(100, 200).source == DistanceSource::none);
+    const DistanceAnswer around = car.distance(0, 1'150);
+    CHECK((around.status == cut && around.metres == 800 && bounds(around, 5'800)));
     CHECK(car.distance(0, 70).status == complete);
     const DistanceAnswer next = car.distance(1'000, 1'150);
     CHECK(next.status == complete);
@@ -209,7 +205,9 @@ TEST_CASE("distance: a stuck odometer is pointed out") {
   Car car;
   for (WallMillis at = 0; at <= 600; at += 10)
     car.report(at, 36, 10.0 * static_cast<double>(at), 5);
-  CHECK(car.distance(0, 600).is_odometer_behind);
+  const DistanceAnswer answer = car.distance(0, 600);
+  CHECK((answer.is_odometer_behind && answer.status == waiting));
+  CHECK((bounds(answer, 0) && bounds(answer, 6'000)));
 }
 
 TEST_CASE("distance: a range with too many samples is refused") {
@@ -217,7 +215,7 @@ TEST_CASE("distance: a range with too many samples is refused") {
   std::vector<TimedSample> samples{{day_start, {leaf("speed", Bytes(30'000, '1'))}, true}};
   for (std::size_t bytes = 0; bytes < SampleSequence::bytes_max + 30'000; bytes += 30'000) {
     samples[0].values[0].value[0] ^= 2;
-    job.add("telemetry", 0, samples);
+    job.add(samples);
   }
   CHECK(job.run(1).error().code == Errc::invalid);
 }
