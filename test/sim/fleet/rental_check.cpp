@@ -100,7 +100,8 @@ class RentalCheck final : public Part {
         return plan_request(rng_.below(hour_ms));
       world_.count("rentals billed");
       if (answer.at("status") != "complete" || !answer.at("distance_m").is_number() ||
-          rental.metres < answer.at("distance_min_m") || rental.metres > answer.at("distance_max_m") ||
+          rental.metres < answer.at("distance_min_m").get<double>() ||
+          rental.metres > answer.at("distance_max_m").get<double>() ||
           std::abs(answer.at("distance_m").get<double>() - rental.metres) >
               rental.tolerance + broker::car_days::unmeasured_m_max)
         world_.fail("a rental of " + std::to_string(rental.metres) + " m has " + reply.body);
