@@ -29,6 +29,7 @@
 #include "broker/api/metrics/metric_routes.hpp"
 #include "broker/api/records/record_routes.hpp"
 #include "broker/api/sinks/sink_routes.hpp"
+#include "broker/api/streams/give_way_calls.hpp"
 #include "broker/api/streams/stream_bytes.hpp"
 #include "broker/api/streams/stream_routes.hpp"
 #include "broker/api/streams/stream_starts.hpp"
@@ -76,6 +77,8 @@ Answer answer_fleet_peer(Call call) {
   if (request.at("op") == "sender") return answer_sender_call(call.control, request);
   if (request.at("op") == "bytes") return answer_bytes_call(call.control, request);
   if (request.at("op") == "starts") return answer_starts_call(call.control, request);
+  if (request.at("op") == "yield") return answer_yield_call(call.control, request);
+  if (request.at("op") == "give_way") return answer_give_way_call(call.control, request);
   if (request.at("op") == "denial") return answer_denial_call(call.control, request);
   if (request.at("op") == "ban_count") return answer_ban_count_call(call.control, request);
   if (request.at("op") == "judge") return answer_judge_call(call.control, request);

@@ -40,6 +40,16 @@ std::string section_digest(const Section& section, const Rows& rows) {
   return setting_digest(text);
 }
 
+std::string stream_digest(const StreamConfig& stream) {
+  StreamConfig packaged;
+  set_defaults(packaged, stream_options());
+  packaged.retention = std::chrono::days{30};
+  packaged.follow_disk = true;
+  std::string digest = section_digest(stream, stream_options());
+  if (digest != section_digest(packaged, stream_options())) return digest;
+  return std::string{packaged_digest};
+}
+
 // Ignores empty lines, comments and the kind of line ending. The order of users does not matter.
 std::string access_file_digest(std::string_view key, const std::string& path) {
   const auto text = read_text(path, std::numeric_limits<std::size_t>::max());
@@ -97,6 +107,10 @@ void add_alerting(const Config& config, std::map<std::string, std::string>& dige
 
 }  // namespace
 
+std::string earlier_packaged_digest(std::string_view setting) {
+  return setting.starts_with("stream ") ? setting_digest({}) : "";
+}
+
 std::map<std::string, std::string> shared_setting_digests(const Config& config) {
   std::map<std::string, std::string> digests;
   digests["command_prefix"] = setting_digest(config.command_prefix);
@@ -115,7 +129,7 @@ std::map<std::string, std::string> shared_setting_digests(const Config& config) 
     if (rule.schema.compiled) digests["rule " + rule.name] += setting_digest(rule.schema.digest);
   }
   for (const StreamConfig& stream : config.streams) {
-    digests["stream " + stream.name] = section_digest(stream, stream_options());
+    digests["stream " + stream.name] = stream_digest(stream);
   }
   for (const SinkConfig& sink : config.sinks) {
     digests["sink " + sink.name] = section_digest(sink, kind_of(sink).options);

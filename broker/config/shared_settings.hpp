@@ -13,9 +13,11 @@
 
 namespace naru::broker {
 
-// The digest of a setting that has the value which Naru's packaged files give it since 0.6.0. A
-// member of 0.5.0 lacks the setting if it runs with its own packaged files. That is no difference.
+// The digest of a setting that has the value which Naru's packaged files give it since 0.6.0.
 inline constexpr std::string_view packaged_digest = "packaged";
+// Returns the digest that the packaged files of 0.5.0 give such a setting, or an empty string if
+// they lack it. The two do not count as a difference during a rolling upgrade.
+std::string earlier_packaged_digest(std::string_view setting);
 
 // Returns a digest for each of: "rule NAME", "stream NAME", "sink NAME", "command_prefix", and the
 // contents of "password_file", "acl_file", "jwt_secret_file" and "jwt_key_file".

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cmath>
 
 #include "broker/text/rough_amounts.hpp"
 
@@ -20,12 +21,13 @@ std::optional<Seconds> time_until_retention(const SinkFacts& sink, Millis retent
   if (!waits || !sink.lag.oldest) return std::nullopt;
   if (sink.lost_in_state != 0) return Seconds{0};
   const auto age = static_cast<double>(now - std::min(now, *sink.lag.oldest));
-  auto lifetime = static_cast<double>(retention.count());
+  auto lifetime = retention.count() == 0 ? HUGE_VAL : static_cast<double>(retention.count());
   if (bytes_max != 0 && sink.lag.bytes != 0) {
     const double share =
         static_cast<double>(bytes_max) * static_cast<double>(sink.lag.lanes) / cluster::lane_count;
     lifetime = std::min(lifetime, age * share / static_cast<double>(sink.lag.bytes));
   }
+  if (std::isinf(lifetime)) return std::nullopt;
   return Seconds{static_cast<std::int64_t>(std::max(0.0, lifetime - age) / 1000)};
 }
 

@@ -32,8 +32,8 @@ struct SinkTest {
 
 std::string_view name(SinkCore::State state);
 // Returns when a stream with this retention will delete the oldest pending record; 0 if it has.
-// Returns nothing unless the sink is stalled or paused, and has pending records. For `bytes_max`,
-// which is 0 without a limit, it assumes that records keep arriving as they have.
+// Returns nothing unless the sink is stalled or paused, and has pending records. Either limit is 0
+// if it does not apply. For `bytes_max`, it assumes that records keep arriving as they have.
 std::optional<Seconds> time_until_retention(const SinkFacts& sink, Millis retention,
                                             std::uint64_t bytes_max, WallMillis now);
 // A sentence for `naru status` while it is stalled, or loses records for being paused; else empty.

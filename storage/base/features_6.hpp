@@ -16,5 +16,10 @@ inline constexpr Feature one_behaviour{6, "ignoring a recorded behaviour"};
 inline constexpr Feature reply_paths{6, "reporting a held client to another node"};
 // At version 5 a logout only revokes the refresh token, and the JWT is valid until it expires.
 inline constexpr Feature logouts{6, "ending a login's token"};
+// At version 5 only the lanes that a node leads give way to its short disk.
+inline constexpr Feature give_way{6, "making room for another node's disk"};
+inline constexpr Feature retention_options{6, "defining wait_for_sinks or follow_disk"};
+// At version 5 an open distance searches all later records for late reports.
+inline constexpr Feature late_uploads{6, "noting when late reports were received"};
 
 }  // namespace naru::feature

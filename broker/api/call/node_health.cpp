@@ -22,8 +22,8 @@ void judge_health(NodeFacts& facts, WallMillis now, const std::vector<MemberFact
   for (SinkFacts& sink : facts.sinks) {
     const auto stream = std::ranges::find(facts.streams, sink.stream, &NodeFacts::Stream::name);
     if (stream != facts.streams.end()) {
-      sink.retention_in =
-          time_until_retention(sink, Seconds{stream->retention_s}, stream->retention_bytes, now);
+      const Seconds age_max{stream->wait_for_sinks ? 0 : stream->retention_s};
+      sink.retention_in = time_until_retention(sink, age_max, stream->retention_bytes, now);
     }
     own.push_back(problem_of(sink));
   }

@@ -134,7 +134,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::cluster_sche
     behaviour:str Always `0.5`
     behaviour_option:str The option `behaviour` of this node, which has no effect
     settings:{str} A digest of each setting that members must share
-    packaged_settings:[str] The shared settings that have their packaged value, and so no digest
+    packaged_settings:[str] The shared settings that have their packaged value, whatever their digest
     problems![str] The problems of the cluster
     own_warnings:[str] The warnings that only this node can see
     own_problems:[str] The problems of this node

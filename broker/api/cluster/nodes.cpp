@@ -22,11 +22,10 @@ namespace {
 void add_settings(const SettingDigests& digests, Json& json) {
   json["packaged_settings"] = Json::array();
   for (const auto& [name, digest] : digests) {
-    if (digest == packaged_digest) {
-      json["packaged_settings"].push_back(name);
-    } else {
-      json["settings"][name] = digest;
-    }
+    const bool is_packaged = digest == packaged_digest;
+    if (is_packaged) json["packaged_settings"].push_back(name);
+    const std::string shown = is_packaged ? earlier_packaged_digest(name) : digest;
+    if (!shown.empty()) json["settings"][name] = shown;
   }
 }
 

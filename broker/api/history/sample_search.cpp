@@ -9,7 +9,7 @@
 #include "broker/mqtt/age_claim.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/shard/shard_core.hpp"
-#include "storage/base/late_uploads_feature.hpp"
+#include "storage/base/features_6.hpp"
 
 namespace naru::broker {
 namespace {

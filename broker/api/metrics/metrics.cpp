@@ -47,6 +47,7 @@ constexpr auto node_rows = std::to_array<MetricRow<NodeStats>>({
   {&N::room_streams,       "naru_disk_room",               gauge,   room_help, {"work", "streams"}},
   {&N::room_sessions,      "naru_disk_room",               gauge,   room_help, {"work", "sessions"}},
   {&N::room_commands,      "naru_disk_room",               gauge,   room_help, {"work", "commands"}},
+  {&N::ended_for_space,    "naru_disk_ended_sessions_total", counter, "Absent sessions that were ended because this node's disk was short of space."},
   {&N::store_files,        "naru_store_bytes",             gauge,   "Size of the store's tables."},
   {&N::store_log,          "naru_store_log_bytes",         gauge,   "Size of the write-ahead log that a restart would replay."},
   {&N::store_buffers,      "naru_store_buffer_bytes",      gauge,   "Bytes in the write-ahead log and in memory that are not yet flushed to a table."},

@@ -61,6 +61,7 @@ void add_facts(Scrape& scrape, const NodeFacts& facts) {
   node.memory_limit = facts.memory_limit;
   node.memory_high = facts.memory_is_high ? 1 : 0;
   node.disk_percent = facts.disk_percent;
+  node.ended_for_space = facts.sessions_ended_for_space;
   node.room_streams = facts.room.streams ? 1 : 0;
   node.room_sessions = facts.room.sessions ? 1 : 0;
   node.room_commands = facts.room.ledger ? 1 : 0;

@@ -82,6 +82,8 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::stream_schem
   {"StreamRequest", "The options of a stream", R"(
     retention:str The age at which records are deleted, such as `7d`
     retention_bytes:any The size at which the oldest records are deleted
+    wait_for_sinks:any Whether a record outlasts its retention until every sink has sent it
+    follow_disk:any Whether the oldest records that every sink has sent give way on a short disk
     keys_max:any The most keys)"},
   {"StreamDefinition", "A stream, with the options of its StreamRequest", R"(
     name!str Its name
@@ -96,7 +98,9 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::stream_schem
     bytes!int Their size
     keys!int The number of its keys
     retention_s:int The age at which records are deleted
-    retention_bytes:int Its size limit; 0 for none)"},
+    retention_bytes:int Its size limit; 0 for none
+    wait_for_sinks:bool Whether a record outlasts its retention until every sink has sent it
+    follow_disk:bool Whether its oldest records give way on a short disk)"},
   {"Streams", "All streams", R"(
     streams![Stream]
     +Gaps)"},

@@ -155,6 +155,8 @@ Answer list_streams(Call call) {
     Json json = stream_json(stream.name, totals);
     json["retention_s"] = stream.retention_s;
     json["retention_bytes"] = stream.retention_bytes;
+    json["wait_for_sinks"] = stream.wait_for_sinks;
+    json["follow_disk"] = stream.follow_disk;
     list.push_back(
         with_definition_problem(std::move(json), *call.control, storage::stream_kind, stream.name));
   }

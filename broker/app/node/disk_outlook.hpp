@@ -24,6 +24,8 @@ class DiskOutlook {
   void tick(boost::asio::io_context& context, Control& control, bool is_replicated, Instant now);
 
   std::optional<Seconds> time_left() const;
+  // Returns the store's size, or 0 while a backup shares its files, so that they would stay.
+  std::uint64_t freeable_bytes() const;
   // Each returns an empty string if there is none. `is_covered` is set if this node leads no lanes
   // of a replicated cluster, so that its disk makes no lane reject data.
   std::string warning() const;
@@ -41,6 +43,7 @@ class DiskOutlook {
   DiskForecast forecast_;
   DiskUsers users_;
   std::uint64_t store_bytes_ = 0;
+  bool is_linked_ = false;
   std::int64_t live_bytes_ = 0;  // See DiskForecast::Usage.
 };
 

@@ -1,24 +1,15 @@
 // broker/app/node/early_trim.cpp
 #include "broker/app/node/early_trim.hpp"
 
-#include <boost/asio/co_spawn.hpp>
-
+#include "broker/app/node/spawned_answer.hpp"
 #include "storage/base/log.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
 
 void EarlyTrim::tick() {
-  if (starts_.valid()) {
-    if (starts_.wait_for(Seconds{0}) == std::future_status::ready) trim(starts_.get());
-    return;
-  }
-  const auto answer = std::make_shared<std::promise<std::vector<FirstOffset>>>();
-  starts_ = answer->get_future();
-  boost::asio::co_spawn(context_, ask_stream_starts(&control_),
-                        [answer](const std::exception_ptr&, std::vector<FirstOffset> starts) {
-                          answer->set_value(std::move(starts));
-                        });
+  if (const auto starts = take_if_ready(starts_)) return trim(*starts);
+  if (!starts_.valid()) starts_ = spawn_answer(context_, ask_stream_starts(&control_));
 }
 
 void EarlyTrim::trim(const std::vector<FirstOffset>& starts) {

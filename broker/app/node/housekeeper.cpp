@@ -33,12 +33,12 @@ constexpr std::uint64_t journal_trim_rounds = 30;
 constexpr std::uint64_t full_disk_trim_rounds = 2;
 
 // One node with the wrong retention in its file must not delete the cluster's records.
-std::vector<StreamConfig> undisputed(std::vector<StreamConfig> streams,
-                                     const ClusterMembership& membership) {
+std::vector<StreamRetention> undisputed(std::vector<StreamRetention> streams,
+                                        const ClusterMembership& membership) {
   if (!membership.settings) return streams;
   const std::vector<MemberFacts> members = membership.members();
-  std::erase_if(streams, [&](const StreamConfig& stream) {
-    return membership.settings->is_disputed("stream " + stream.name, members);
+  std::erase_if(streams, [&](const StreamRetention& each) {
+    return membership.settings->is_disputed("stream " + each.stream, members);
   });
   return streams;
 }
@@ -132,10 +132,17 @@ void Housekeeper::run() {
     if (clock_.now() < next) continue;
     next = clock_.now() + round_interval;
     do_round(++round);
-    retention.tick(undisputed(rules_.streams(), membership_), store_.clock, clock_.store_now());
+    // A node that has been away may not know every sink yet.
+    const auto streams = status_.sinks.is_waiting() ? std::vector<StreamRetention>{}
+                                                    : undisputed(rules_.retentions(), membership_);
+    retention.tick(streams, store_.clock, clock_.store_now());
+    resources_.relief().tick({shards_[0]->context(), control_, streams,
+                              std::min(space_keeper.freed_through(), journal_.swept_through()),
+                              clock_.store_now()});
     left_streams.tick(round);
     scrubber.tick();
-    const bool is_short = !resources_.disk().room().streams;
+    const bool is_short = resources_.relief().is_short();
+    trim_journal(round, is_short);
     if (is_short && membership_.replication) early_trim.tick();
     space_keeper.tick(is_short);
     verifier.tick();
@@ -181,16 +188,18 @@ void Housekeeper::do_round(std::uint64_t round) {
     boost::asio::co_spawn(shards_[0]->context(), membership_.format->advance(&control_),
                           boost::asio::detached);
   }
-  journal_.sweep();
-  const bool is_disk_full = !resources_.disk().room().sessions;
-  if (round % (is_disk_full ? full_disk_trim_rounds : journal_trim_rounds) != 0) return;
-  if (is_disk_full) {
+}
+
+void Housekeeper::trim_journal(std::uint64_t round, bool is_short) {
+  const bool is_pressed = is_short || !resources_.disk().room().sessions;
+  if (round % (is_pressed ? full_disk_trim_rounds : journal_trim_rounds) == 0) {
     // A flush frees the write-ahead log, and leaves out the rows that are no longer needed.
-    const auto flushed = store_.kv->flush();
+    const auto flushed = is_pressed ? store_.kv->flush() : Result<void>{};
     if (!flushed && flush_lines_.ask("", clock_.now()).pass)
       log(Severity::warning, "store_not_flushed", {{"reason", flushed.error().text}});
+    journal_.trim(is_pressed);
   }
-  journal_.trim(is_disk_full);
+  journal_.sweep();
 }
 
 ClockKeeper::Round Housekeeper::read_clocks(std::uint64_t round) const {

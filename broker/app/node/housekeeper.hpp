@@ -59,6 +59,7 @@ class Housekeeper {
   void run();
   // The work of each second. Rounds count from 1.
   void do_round(std::uint64_t round);
+  void trim_journal(std::uint64_t round, bool is_short);
   ClockKeeper::Round read_clocks(std::uint64_t round) const;
   void store_clock(std::uint64_t round);
   void watch_clock(std::uint64_t round);

@@ -140,6 +140,7 @@ std::vector<std::string> NodeStatus::own_warnings(const NodeFacts& facts) const 
   if (const std::string text = store.log_guard.warning(); !text.empty()) warnings.push_back(text);
   if (const std::string text = resources.outlook().warning(); !text.empty())
     warnings.push_back(text);
+  std::ranges::move(resources.relief().warnings(), std::back_inserter(warnings));
   if (store.missing_messages != 0)
     warnings.push_back(std::to_string(store.missing_messages) +
                        " queued messages are missing from the store");
@@ -196,7 +197,7 @@ NodeFacts NodeStatus::gather() const {
     facts.listeners.push_back({each.address, each.port, each.http_protocol});
   for (const StreamConfig& each : rules.streams()) {
     facts.streams.push_back({each.name, static_cast<std::uint64_t>(each.retention.count() / 1000),
-                             each.retention_bytes});
+                             each.retention_bytes, each.wait_for_sinks, each.follow_disk});
   }
   const CertificateStatus certificates =
       certificate_status(config, listeners, bridges, clock.wall());
@@ -215,6 +216,7 @@ NodeFacts NodeStatus::gather() const {
   facts.subscriptions = all_filters - std::min(all_filters, rules.filters());
   facts.disk_percent = static_cast<unsigned>(resources.disk().percent());
   facts.room = resources.disk().room();
+  facts.sessions_ended_for_space = resources.relief().ended_sessions();
   facts.memory_used = resources.memory().used();
   facts.memory_limit = resources.memory().limit();
   facts.memory_is_high = resources.memory().is_high();

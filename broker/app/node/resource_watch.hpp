@@ -10,6 +10,7 @@
 
 #include "broker/app/access/connection_door.hpp"
 #include "broker/app/node/disk_outlook.hpp"
+#include "broker/app/node/disk_relief.hpp"
 #include "broker/app/node/usage_meter.hpp"
 #include "broker/app/store/disk_watch.hpp"
 #include "broker/app/store/memory_watch.hpp"
@@ -24,6 +25,7 @@ class ResourceWatch {
         limiter_(limiter),
         disk_(config),
         outlook_(config, disk_),
+        relief_(disk_, outlook_),
         memory_(config.memory_limit) {}
 
   void check_disk();
@@ -36,6 +38,8 @@ class ResourceWatch {
   const DiskWatch& disk() const { return disk_; }
   DiskOutlook& outlook() { return outlook_; }
   const DiskOutlook& outlook() const { return outlook_; }
+  DiskRelief& relief() { return relief_; }
+  const DiskRelief& relief() const { return relief_; }
   const MemoryWatch& memory() const { return memory_; }
 
  private:
@@ -46,6 +50,7 @@ class ResourceWatch {
   std::mutex mutex_;  // Held while notifying, so that the shards get the changes in order.
   DiskWatch disk_;
   DiskOutlook outlook_;
+  DiskRelief relief_;
   MemoryWatch memory_;
   UsageMeter meter_;
 };

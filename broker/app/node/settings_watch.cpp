@@ -24,7 +24,11 @@ std::optional<SettingDigests> digests_in(const Json& body, const SettingDigests&
   }
   if (!body.contains("packaged_settings")) {  // Release 0.5.0.
     for (const auto& [name, digest] : own) {
-      if (digest == packaged_digest) digests.try_emplace(name, digest);
+      const auto theirs = digests.find(name);
+      const std::string_view their_digest =
+          theirs == digests.end() ? "" : BytesView{theirs->second};
+      if (digest == packaged_digest && their_digest == earlier_packaged_digest(name))
+        digests[name] = digest;
     }
     return digests;
   }

@@ -32,6 +32,7 @@ Result<LookupTableRef> read_table(const RuleConfig& rule) {
 Result<RuleBook::Change> RuleBook::prepare(const Config& config) const {
   const std::lock_guard lock{mutex_};
   Change change{{}, {}, config.streams};
+  for (const SinkConfig& sink : config.sinks) change.sinks.emplace(sink.from, sink.name);
   std::map<std::string_view, std::size_t> removed;  // Places, by name.
   for (std::size_t place = 0; place < entries_.size(); ++place) {
     if (!entries_[place].config.name.empty()) removed.emplace(entries_[place].config.name, place);
@@ -68,6 +69,7 @@ void RuleBook::apply(Change change, RouteTable& routes, const Distribute& distri
   };
   std::unique_lock lock{mutex_};
   streams_ = std::move(change.streams);
+  sinks_ = std::move(change.sinks);
   drop_redefined_streams();
   if (change.added.empty() && change.removed.empty()) return;
   std::size_t place = 0;
@@ -111,6 +113,20 @@ std::vector<StreamConfig> RuleBook::streams() const {
   const std::lock_guard lock{mutex_};
   std::vector<StreamConfig> all = streams_;
   all.insert(all.end(), left_streams_.begin(), left_streams_.end());
+  return all;
+}
+
+std::vector<StreamRetention> RuleBook::retentions() const {
+  const std::lock_guard lock{mutex_};
+  std::vector<StreamRetention> all;
+  for (const auto* const streams : {&streams_, &left_streams_}) {
+    for (const StreamConfig& each : *streams) {
+      all.push_back(
+          {each.name, each.retention, each.retention_bytes, each.wait_for_sinks, each.follow_disk});
+      for (auto [sink, end] = sinks_.equal_range(each.name); sink != end; ++sink)
+        all.back().sinks.push_back(sink->second);
+    }
+  }
   return all;
 }
 

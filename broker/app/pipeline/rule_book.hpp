@@ -13,6 +13,7 @@
 
 #include <filesystem>
 #include <functional>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -21,6 +22,7 @@
 #include "broker/config/config.hpp"
 #include "broker/mqtt/routing/route_table.hpp"
 #include "broker/rules/rule_snapshot.hpp"
+#include "broker/shard/retention/stream_retention.hpp"
 #include "storage/tables/switch_rows.hpp"
 
 namespace naru::broker {
@@ -40,6 +42,7 @@ class RuleBook {
     std::vector<Entry> added;
     std::vector<std::size_t> removed;  // Places.
     std::vector<StreamConfig> streams;
+    std::multimap<std::string, std::string> sinks{};  // Their names, by stream.
   };
   // Returns when every shard uses the snapshot.
   using Distribute = std::function<void(const RuleSnapshot&)>;
@@ -51,6 +54,8 @@ class RuleBook {
   RuleSnapshot snapshot() const;
   // Returns the streams that have a retention: the defined ones, and those of set_left_streams().
   std::vector<StreamConfig> streams() const;
+  // Returns the same streams, with their sinks.
+  std::vector<StreamRetention> retentions() const;
   bool defines_stream(const std::string& name) const;
   // See LeftEventStreams. A definition of the same name replaces such a stream.
   void set_left_streams(std::vector<StreamConfig> streams);
@@ -80,6 +85,7 @@ class RuleBook {
   std::vector<Entry> entries_;  // By place.
   std::shared_ptr<const RuleSet> rules_ = std::make_shared<RuleSet>();
   std::vector<StreamConfig> streams_, left_streams_;
+  std::multimap<std::string, std::string> sinks_;
   Switches switches_;
   Wait wait_ = Wait::none;
   mutable std::uint64_t snapshots_ = 0;

@@ -58,6 +58,7 @@ class Sinks final : public SinkHost {
   void use_pauses(const storage::Definitions& records);
   // Lets a replicated node deliver, once it has applied the cluster's pauses and sinks.
   void end_wait();
+  bool is_waiting() const { return awaits_pauses_; }
 
  private:
   // REQUIRES: paused_mutex_ is held.

@@ -63,6 +63,8 @@ DiskWatch::Usage DiskWatch::measure_usage() {
   if (space->lacks_inodes) return {100, 100};
   const std::uint64_t size = space->used + space->free;
   const std::uint64_t guarded = has_default_thresholds_ ? guarded_size(size) : size;
+  size_ = size;
+  reserve_ = guarded_size(size) / 10;
   headroom_ = static_cast<std::int64_t>(space->free) -
               static_cast<std::int64_t>(guarded / 100) * (100 - streams_);
   return {used_percent(size, space->free), used_percent(guarded, space->free)};

@@ -46,6 +46,9 @@ class DiskWatch {
   int percent() const { return percent_; }  // Of the whole disk.
   // Returns the bytes that can be written before the first kind of data is rejected.
   std::int64_t headroom() const { return headroom_; }
+  std::uint64_t size() const { return size_; }
+  // Returns the headroom that DiskRelief keeps, if it can.
+  std::uint64_t reserve() const { return reserve_; }
   std::string describe_usage() const;  // "the disk of DIRECTORY is 81 % full"
   // For people: what is refused, and why.
   std::vector<std::string> problems() const;
@@ -65,7 +68,8 @@ class DiskWatch {
   const bool has_default_thresholds_;
   std::atomic<int> percent_{0}, level_{0};  // See Usage.
   std::atomic<std::int64_t> headroom_{0};   // At the last measurement.
-  std::atomic<bool> lacks_inodes_{false};   // At the last measurement.
+  std::atomic<std::uint64_t> size_{0}, reserve_{0};
+  std::atomic<bool> lacks_inodes_{false};  // At the last measurement.
 };
 
 }  // namespace naru::broker

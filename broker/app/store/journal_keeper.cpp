@@ -30,6 +30,7 @@ void JournalKeeper::trim(bool pressed) {
     if (!dropped) log_not_trimmed(dropped.error());
   }
   if (sweep_from_.empty()) {
+    sweep_began_at_ = clock_.now();
     sweep_from_ = journal_key(0);
     sweep_to_ = journal_key(pressed ? std::numeric_limits<std::uint64_t>::max() : committed_ + 1);
   }
@@ -49,6 +50,7 @@ void JournalKeeper::sweep() {
   while (!sweep_from_.empty() && clock_.now() < until) {
     auto next = store_.kv->sweep_journal(sweep_from_, sweep_to_);
     if (!next) log_not_trimmed(next.error());
+    if (next && next->empty()) swept_through_ = sweep_began_at_;
     sweep_from_ = next ? std::move(*next) : Bytes{};
   }
 }

@@ -31,6 +31,8 @@ class JournalKeeper {
   void trim(bool pressed);
   // Goes on with it.
   void sweep();
+  // Returns the start of the last complete sweep.
+  Instant swept_through() const { return swept_through_; }
   // In a replicated cluster the replicas need all that the shards do, and are asked instead.
   using Ask = std::function<void(std::function<void(LaneShard::JournalNeed)>)>;
   void ask_instead(Ask ask) { ask_instead_ = std::move(ask); }
@@ -49,6 +51,7 @@ class JournalKeeper {
   std::uint64_t floor_ = 0, committed_ = 0;
   std::atomic<std::uint64_t> next_floor_{0}, next_committed_{0};
   Bytes sweep_from_, sweep_to_;  // From nothing: no sweep is under way.
+  Instant sweep_began_at_{}, swept_through_{};
 };
 
 }  // namespace naru::broker

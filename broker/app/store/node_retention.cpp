@@ -73,13 +73,4 @@ NodeRetention::NodeRetention(const RetentionShards& shards, const storage::KvSto
                              AskBytes ask_bytes)
     : keeper_(std::make_shared<ThreadedRetentionHost>(shards, std::move(ask_bytes)), store) {}
 
-void NodeRetention::tick(const std::vector<StreamConfig>& streams, const storage::ClockRow& clock,
-                         StoreMillis now) {
-  std::vector<StreamRetention> retentions;
-  retentions.reserve(streams.size());
-  for (const StreamConfig& each : streams)
-    retentions.push_back({each.name, each.retention, each.retention_bytes});
-  keeper_.tick(retentions, clock, now);
-}
-
 }  // namespace naru::broker

@@ -27,8 +27,10 @@ class NodeRetention {
                 AskBytes ask_bytes);
 
   // Call once a second.
-  void tick(const std::vector<StreamConfig>& streams, const storage::ClockRow& clock,
-            StoreMillis now);
+  void tick(const std::vector<StreamRetention>& streams, const storage::ClockRow& clock,
+            StoreMillis now) {
+    keeper_.tick(streams, clock, now);
+  }
 
  private:
   StreamKeeper keeper_;

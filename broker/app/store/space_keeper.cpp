@@ -43,6 +43,7 @@ void SpaceKeeper::free_space(bool is_short) {
     note(store_.collect_blobs(family, is_short ? 0.05 : 0.25, job_.is_cancelled));
   if (std::exchange(failure_, failure).empty() && !failure.empty())
     log(Severity::warning, "space_not_freed", {{"reason", failure}});
+  if (is_short && failure.empty()) freed_through_ = start;
   ended_at_ = clock_.now();
   took_ = ended_at_ - start;
 }

@@ -23,8 +23,10 @@ class SpaceKeeper {
   SpaceKeeper(const Clock& clock, storage::RocksKv& store, storage::PackingStore& rows)
       : clock_(clock), store_(store), rows_(rows) {}
 
-  // Call once a second. `is_short` is set while the node rejects stream records for lack of space.
+  // Call once a second. `is_short` is set while the disk is short of space.
   void tick(bool is_short);
+  // Returns the start of the last run that has freed all that it could, whatever the cost.
+  Instant freed_through() const { return freed_through_; }
 
  private:
   void free_space(bool is_short);
@@ -36,6 +38,7 @@ class SpaceKeeper {
   storage::PackingStore& rows_;
   Instant ended_at_ = clock_.now();  // Of the last run.
   Duration took_{};
+  std::atomic<Instant> freed_through_{Instant{}};
   // The store's number of deletions and `is_short`, when the streams were last examined.
   std::optional<std::pair<std::uint64_t, bool>> examined_;
   std::uint64_t logged_at_run_ = 0, logged_at_flush_ = 0;

@@ -9,8 +9,8 @@
 #include "broker/fleet/device/report.hpp"
 #include "broker/fleet/lane/state_merge.hpp"
 #include "broker/session/leader/lane_streams.hpp"
+#include "storage/base/features_6.hpp"
 #include "storage/base/invariant.hpp"
-#include "storage/base/late_uploads_feature.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {

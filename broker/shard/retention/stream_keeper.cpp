@@ -172,10 +172,13 @@ void StreamKeeper::trim_by_age(const std::vector<StreamRetention>& streams, Stor
     for (const StreamRetention& each : streams) {
       const StoreMillis since = now - static_cast<StoreMillis>(each.age.count() / divisor);
       const auto first_to_keep = [&](LaneId lane, const StreamLane& records) {
+        const std::uint64_t held = each.first_held(core.lanes().lane(lane));
         const std::uint64_t point = std::max(records.first(), records.trim_point(since));
-        const RecordSpan undated{point, records.dates().first(records.end())};
+        const RecordSpan undated{point, std::min(held, records.dates().first(records.end()))};
         if (wanted && undated.begin < undated.end) wanted->add({each.stream, lane, undated, since});
-        return point;
+        const RecordSpan* const unread = each.can_give_way() ? records.spans().unread() : nullptr;
+        if (wanted && unread != nullptr) wanted->add({each.stream, lane, *unread});
+        return std::min(point, held);
       };
       core.lanes().streams().enforce_retention(each.stream, std::cref(first_to_keep));
     }

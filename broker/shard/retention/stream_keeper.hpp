@@ -1,7 +1,8 @@
 // broker/shard/retention/stream_keeper.hpp
 //
 // StreamKeeper applies the retention of streams, by age and by size. Each lane trims itself, in one
-// small commit among others.
+// small commit among others. Age spares the records that a sink has not sent; the size limit does
+// not.
 //
 // A lane stores the dates and sizes of its records, and an estimate never deletes one. Where those
 // facts do not suffice, the keeper reads records in the background: those of an earlier format, and
@@ -15,16 +16,11 @@
 #include <vector>
 
 #include "broker/shard/retention/retention_host.hpp"
+#include "broker/shard/retention/stream_retention.hpp"
 #include "storage/kv/kv_store.hpp"
 #include "storage/tables/clock_row.hpp"
 
 namespace naru::broker {
-
-struct StreamRetention {
-  Bytes stream;
-  Millis age{0};
-  std::uint64_t bytes = 0;  // 0: no limit.
-};
 
 class StreamKeeper {
  public:

@@ -18,8 +18,11 @@ struct NodeChores {
         host(std::make_shared<SimRetentionHost>(server)),
         keeper(host, server.node()->reader()),
         scrubber(server, rng) {
-    for (const broker::StreamConfig& each : server.streams)
+    for (const broker::StreamConfig& each : server.streams) {
       retentions.push_back({each.name, each.retention, each.retention_bytes});
+      if (server.world.has("waits-for-sink") && !server.is_edge && each.name == telemetry_stream)
+        retentions.back().sinks = {Bytes{sink_name}};
+    }
   }
 
   Server& server;

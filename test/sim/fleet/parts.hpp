@@ -10,6 +10,8 @@ namespace naru::test {
 std::unique_ptr<Part> make_bridged_pi(World& world);
 std::unique_ptr<Part> make_commands(World& world);
 std::unique_ptr<Part> make_gateway(World& world);
+inline constexpr BytesView sink_name = "main";
+
 std::unique_ptr<Part> make_housekeeping(World& world);
 std::unique_ptr<Part> make_retention_check(World& world);
 std::unique_ptr<Part> make_trips(World& world);

@@ -34,6 +34,7 @@ class RetentionCheck final : public Part {
   WallMillis next_event() const override { return is_reading_ ? no_event : read_at_; }
 
   void check() override {
+    is_last_ = true;
     const WallMillis from = read_at_ = world_.wall();
     if (world_.run_until([&] { return passed_at_ >= from; }, Millis{hour_ms}) && passed_at_ < from)
       world_.fail("the stream cannot be read after the faults have ended");
@@ -183,6 +184,7 @@ class RetentionCheck final : public Part {
     if (faults_.last() >= reading.asked_at) return {};
     if (limit != 0 && sizes.shown > limit)
       return "the stream stays at " + std::to_string(sizes.shown) + " bytes, above its limit";
+    if (world_.has("waits-for-sink") && !is_last_) return {};  // The sink has caught up by then.
     const WallMillis lag = std::max(minute_ms, retention() / 2'048) + 1'000;
     for (const ReadRecord& each : reading.records) {
       if (each.car == nullptr) continue;
@@ -211,7 +213,7 @@ class RetentionCheck final : public Part {
   WallMillis read_at_ = 0;
   WallMillis passed_at_ = 0;                 // The start of the last read that had no finding.
   std::size_t erasures_ = 0, restores_ = 0;  // Those that a read has followed.
-  bool is_reading_ = false, is_over_ = false;
+  bool is_reading_ = false, is_last_ = false, is_over_ = false;
 };
 
 }  // namespace

@@ -48,7 +48,8 @@ void SinkCheck::on_lost(const Server& server, std::uint64_t records) {
   losses_.insert(losses_.end(), records, world_.wall());
   const broker::StreamConfig& stream =
       *std::ranges::find(server.streams, telemetry_stream, &broker::StreamConfig::name);
-  age_limit_ = std::min(age_limit_, static_cast<WallMillis>(stream.retention.count()));
+  if (!world_.has("waits-for-sink"))
+    age_limit_ = std::min(age_limit_, static_cast<WallMillis>(stream.retention.count()));
   if (stream.retention_bytes != 0 && (bytes_limit_ == 0 || stream.retention_bytes < bytes_limit_))
     bytes_limit_ = stream.retention_bytes;
 }
@@ -73,7 +74,7 @@ void SinkCheck::sum_traffic() {
 WallMillis SinkCheck::earliest_expiry(const Report& report) const {
   constexpr std::uint64_t record_bytes_max = 300;
   if (losses_.empty()) return no_event;
-  const WallMillis by_age = report.first_sent_at + age_limit_;
+  const WallMillis by_age = age_limit_ == no_event ? no_event : report.first_sent_at + age_limit_;
   if (bytes_limit_ == 0) return by_age;
   // After a restart, records are ordered by their times, which a wrong clock can show twice.
   if (world_.has("wrong-clock")) return report.first_sent_at;

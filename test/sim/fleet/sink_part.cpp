@@ -10,8 +10,6 @@
 namespace naru::test {
 namespace {
 
-constexpr BytesView sink_name = "main";
-
 class SinkPart final : public Part {
  public:
   explicit SinkPart(World& world)
@@ -25,6 +23,7 @@ class SinkPart final : public Part {
     if (world.chooses("bad-records", 0.4)) kafka_.faults.bad_report = 0.02;
     if (world.chooses("target-outages", 0.7)) outage_at_ = world.wall() + rng_.below(5 * day_ms);
     if (world.chooses("sink-pauses", 0.3)) pause_at_ = world.wall() + rng_.below(7 * day_ms);
+    world.chooses("waits-for-sink", 0.5);
     kafka_.on_stored = [this](const KafkaExchange& write) { check_.on_stored(write); };
     kafka_.on_sent = [this](const KafkaExchange&) { has_written_ = true; };
   }
