@@ -79,7 +79,7 @@ def test_no_state_or_event_is_a_plain_string(document):
         ("CommandState", "commands.md", "State"),
         ("CampaignState", "campaigns.md", "State"),
         ("DeadLetterReason", "streams.md", "Reason"),
-        ("AlertClearReason", "device-reference.md", "`reason`"),
+        ("AlertClearReason", "alerts.md", "`reason`"),
         ("ClusterHealth", "api.md", "`cluster.state`"),
     ],
 )
