@@ -18,8 +18,7 @@ from narud_server import ROOT, naru_binary, narud_binary
 from ports import free_port
 
 GUIDE = ROOT / "deploy" / "guide"
-TUTORIAL = "".join((GUIDE / f"tutorial{part}.md").read_text()
-                   for part in ("", "-car", "-operations"))
+TUTORIAL = (GUIDE / "tutorial.md").read_text()
 BACKUP = (GUIDE / "backup.md").read_text().replace("monday", "tuesday")  # Step 8 has used monday.
 MACHINES = pathlib.Path(__file__).resolve().with_name("tutorial_machines.sh")
 PATIENCE_SECONDS = 150
