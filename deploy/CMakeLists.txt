@@ -8,10 +8,13 @@ install(TARGETS naru_drill RUNTIME DESTINATION lib/naru OPTIONAL)  # `naru drill
 find_program(GZIP_PROGRAM gzip)
 set(PACKED ${CMAKE_CURRENT_BINARY_DIR}/packed)
 set(packed_files)
-function(pack_file source target)  # gzip without a date, so that a package can be built again.
+# Packs with gzip, without a date, so that a package can be built again. @VERSION@ in the first
+# line, the title of a manual page, becomes the project's version.
+function(pack_file source target)
+  set(fill_version "sed '1s/@VERSION@/${PROJECT_VERSION}/' '${source}'")
   add_custom_command(OUTPUT ${PACKED}/${target}
     COMMAND ${CMAKE_COMMAND} -E make_directory ${PACKED}
-    COMMAND sh -c "'${GZIP_PROGRAM}' -9nc < '${source}' > '${PACKED}/${target}'"
+    COMMAND sh -c "${fill_version} | '${GZIP_PROGRAM}' -9nc > '${PACKED}/${target}'"
     DEPENDS ${source} VERBATIM)
   set(packed_files ${packed_files} ${PACKED}/${target} PARENT_SCOPE)
 endfunction()
