@@ -32,6 +32,7 @@
 #include "broker/api/streams/give_way_calls.hpp"
 #include "broker/api/streams/stream_bytes.hpp"
 #include "broker/api/streams/stream_routes.hpp"
+#include "broker/api/streams/unread_letters.hpp"
 #include "broker/api/streams/stream_starts.hpp"
 #include "broker/api/time_limit.hpp"
 #include "broker/api/topics/topic_routes.hpp"
@@ -463,7 +464,8 @@ constexpr auto rows = std::to_array<RouteRow>({
     "Record"}, "from to until consumer key limit wait messages local",
    {.key = reader, .reads_caller = true}},
   {"DELETE", "v1/streams/{stream}/records", clear_stream, Role::operate,
-   {"clearStream", "Delete all records of a stream", "StreamCleared"}, "local"},
+   {"clearStream", "Delete all records of a stream", "StreamCleared"}, "local",
+   {.after = mark_cleared_letters}},
   {"POST", "v1/streams/{stream}/redrive", redrive_letters, Role::operate,
    {"redrive", "Reprocess one batch of dead letters", "Redriven", "RedriveRequest"}, "local",
    {.key = redriving, .reads_caller = true}},
