@@ -8,6 +8,27 @@ namespace naru::test {
 
 // ---- what happens ------------------------------------------------------------------------------
 
+void SinkCheck::on_checked(const KafkaExchange& write) {
+  const bool is_accepted = std::ranges::count(write.is_rejected, true) == 0;
+  for (std::size_t i = 0; i < write.records.size(); ++i) {
+    const broker::SinkRecord& record = write.records[i].record;
+    const WallMillis received_at = record.message->view().stamp.received_at;
+    if (write.is_rejected[i]) {
+      const ReportId report{record.key, Car::serial_of(record.message->view().payload).value()};
+      WallMillis& oldest = rejected_.try_emplace(report, received_at).first->second;
+      oldest = std::min(oldest, received_at);
+    }
+    if (!is_accepted) continue;
+    std::erase_if(rejected_, [&](const auto& each) {
+      // The order of a lane counts too, because a clock can step back.
+      const bool is_outdone = received_at >= each.second ||
+                              cluster::lane_of(each.first.first) == write.records[i].place.lane;
+      if (is_outdone) outdone_.insert(each.first);
+      return is_outdone;
+    });
+  }
+}
+
 void SinkCheck::on_stored(const KafkaExchange& write) {
   for (const auto& [place, record] : write.records) {
     const Car* const car = world_.find_car(record.key);
@@ -37,8 +58,8 @@ void SinkCheck::on_dead_letter(Server& server, BytesView key) {
     if (!received_[row.key].dead_letters.insert(serial).second) continue;
     world_.trace(key, "'s report ", serial, " is a dead letter");
     world_.count("sink: dead letters");
-    if (!kafka_.is_bad(key, message.payload))
-      fail(*world_.find_car(key), serial, "is a dead letter, although the target accepts it");
+    if (!outdone_.contains({row.key, serial}))
+      fail(*world_.find_car(key), serial, "is a dead letter, but no newer record was accepted");
   }
 }
 

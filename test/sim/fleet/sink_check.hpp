@@ -6,6 +6,9 @@
 // A report may be missing if it is a stored dead letter, was erased, fell into the gap of a
 // restore, or was dropped by its bridge. Any other needs a unit of a sink's counter `lost` for
 // itself, and that unit must have been counted after the retention could reach the report.
+//
+// A report may become a dead letter only if the target has rejected it, and has since accepted a
+// newer record.
 #pragma once
 
 #include "test/sim/fleet/model_kafka.hpp"
@@ -14,9 +17,10 @@ namespace naru::test {
 
 class SinkCheck {
  public:
-  SinkCheck(World& world, const ModelKafka& kafka, bool is_exactly_once)
-      : world_(world), kafka_(kafka), is_exactly_once_(is_exactly_once) {}
+  SinkCheck(World& world, bool is_exactly_once)
+      : world_(world), is_exactly_once_(is_exactly_once) {}
 
+  void on_checked(const KafkaExchange& write);
   void on_stored(const KafkaExchange& write);
   // Reads the key's dead letters from the server's store.
   void on_dead_letter(Server& server, BytesView key);
@@ -50,10 +54,13 @@ class SinkCheck {
   void fail(const Car& car, std::size_t serial, const std::string& what);
 
   World& world_;
-  const ModelKafka& kafka_;
   const bool is_exactly_once_;
   std::map<Bytes, Received> received_;  // By car.
   std::vector<WallMillis> losses_;      // When each lost record was counted, ascending.
+  using ReportId = std::pair<Bytes, std::size_t>;  // The car and the serial.
+  // Rejected reports with their time of receipt, until the target accepts a newer record.
+  std::map<ReportId, WallMillis> rejected_;
+  std::set<ReportId> outdone_;  // Those for which it has.
   // The tightest retention at any of these times.
   WallMillis age_limit_ = no_event;
   std::uint64_t bytes_limit_ = 0;  // 0: none.

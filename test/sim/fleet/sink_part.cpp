@@ -16,7 +16,7 @@ class SinkPart final : public Part {
       : world_(world),
         rng_(world.rng_for("sink")),
         kafka_(world, rng_.fork()),
-        check_(world, kafka_, world.chooses("exactly-once", 0.5)),
+        check_(world, world.chooses("exactly-once", 0.5)),
         options_(choose_options()) {
     if (world.chooses("flaky-target", 0.7))
       kafka_.faults = {.slow = 0.02, .failure = 0.02, .lost_answer = 0.03};
@@ -24,6 +24,7 @@ class SinkPart final : public Part {
     if (world.chooses("target-outages", 0.7)) outage_at_ = world.wall() + rng_.below(5 * day_ms);
     if (world.chooses("sink-pauses", 0.3)) pause_at_ = world.wall() + rng_.below(7 * day_ms);
     world.chooses("waits-for-sink", 0.5);
+    kafka_.on_checked = [this](const KafkaExchange& write) { check_.on_checked(write); };
     kafka_.on_stored = [this](const KafkaExchange& write) { check_.on_stored(write); };
     kafka_.on_sent = [this](const KafkaExchange&) { has_written_ = true; };
   }
@@ -121,6 +122,7 @@ class SinkPart final : public Part {
     }
     constexpr std::array outages = {std::pair{stall, "stalls"}, std::pair{away, "is away"},
                                     std::pair{failure, "fails"},
+                                    std::pair{rejection, "rejects every record"},
                                     std::pair{denial, "denies other nodes' transactional ids"}};
     const bool has_fence = world_.is_cluster() && world_.has("exactly-once");
     const auto& [outage, text] = outages[rng_.below(outages.size() - (has_fence ? 0 : 1))];
