@@ -251,7 +251,7 @@ def test_a_device_pattern_permits_only_calls_about_its_devices(broker):
             assert "not about one device" in own.error(403)
     changes = [each["target"] for each in audit_records(broker)
                if each["caller"] == "token:vans" and each["status"] < 400]
-    assert changes == ["/v1/devices/van-1"]  # Erasing an unknown device succeeds.
+    assert changes == ["/v1/devices/van-1?all=true"]  # Erasing an unknown device succeeds.
 
 
 def test_internal_routes_are_only_for_other_nodes(broker):

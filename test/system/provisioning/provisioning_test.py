@@ -188,7 +188,8 @@ def test_a_template_keeps_the_options_that_are_not_named(broker, unique):
         listed = broker.get("/v1/ca/templates?with_version=true")["templates"]
         return next(each for each in listed if each["name"] == name)
 
-    naru(broker, "ca", "template", "set", name, "--acl=read a", "--lifetime=1d", "--device-name=b")
+    naru(broker, "ca", "template", "set", name, "--acl=read a", "--lifetime=1d",
+         "--device-name=b-${vin}")
     first = read()
     naru(broker, "ca", "template", "set", name, "--unset=device-name")
     stale = f"/v1/ca/templates/{name}?if_version={first['version']}"
