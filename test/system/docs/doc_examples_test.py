@@ -94,7 +94,7 @@ def test_demo_refuses_missing_recordings_before_it_builds(path, tmp_path):
 
 def test_readme_commands_work(own_broker, tmp_path):
     """Against the state that deploy/run.sh leaves: a default broker and a fleet."""
-    script = blocks(ROOT / "README.md", "sh")[-1]  # The others build and install.
+    script = blocks(ROOT / "README.md", "sh")[1]  # The others build and install.
     link_socket(own_broker, tmp_path)
     fleet = subprocess.Popen([naru_binary(), "fleet", "--vehicles", "1", "-p",
                               str(own_broker.port)], stdout=subprocess.DEVNULL)
