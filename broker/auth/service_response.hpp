@@ -20,7 +20,7 @@ enum class BodyVerdict : std::uint8_t {
 };
 
 // `is_truncated`: `body` is only the start of the response's body.
-// deploy/guide/access-reference.md lists the forms of a denial.
+// deploy/guide/security.md lists the forms of a denial.
 BodyVerdict read_body_verdict(BytesView body, bool is_truncated);
 
 }  // namespace naru::broker

@@ -1,7 +1,7 @@
 // broker/fleet/distance/range_way.hpp
 //
 // Measures the way of a range of time. Each stretch between two waypoints, and each end of the
-// range, adds a lower and an upper bound. device-reference.md states the rule and its assumptions.
+// range, adds a lower and an upper bound. trips.md states the rule and its assumptions.
 //
 // Pure functions. Any thread.
 #pragma once

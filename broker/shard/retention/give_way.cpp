@@ -107,8 +107,7 @@ void DiskYield::add(const DiskYield& other) {
 
 // On a disk that other files have nearly filled, most of the remaining space still holds records.
 std::int64_t reserve_of(const DiskLevel& disk, const DiskYield& yield, StoreMillis now) {
-  return std::min(static_cast<std::int64_t>(disk.reserve_max),
-                  possible_gain(disk, yield, now) / 5);
+  return std::min(static_cast<std::int64_t>(disk.reserve_max), possible_gain(disk, yield, now) / 5);
 }
 
 GiveWay decide_give_way(const DiskLevel& disk, const DiskYield& yield, StoreMillis now,

@@ -88,7 +88,7 @@ class CommandBook {
   // other fault of a machine was last in force.
   WallMillis stalled_at() const { return stalls_.empty() ? 0 : stalls_.back().to; }
   WallMillis troubled_at() const { return troubled_at_; }
-  // A leader that has been cut off answers from its old state: cluster-reference.md, "Failover".
+  // A leader that has been cut off answers from its old state: cluster-failures.md, "Failover".
   bool may_be_stale(WallMillis asked_at) const {
     return world.is_cluster() && stalled_at() + 5'000 > asked_at;
   }

@@ -29,7 +29,7 @@ bool has_cause(const CommandBook& book, const SentCommand& command, const Ledger
   switch (state) {
     case queued:
     case sent: return true;
-    // A job has these two states before its document arrives: aws-reference.md, "Job states".
+    // A job has these two states before its document arrives: from-aws-iot.md, "Job states".
     case delivered: return route == Route::jobs || !command.receipts.empty();
     case running:
       return has_state(command.replies, state) ||
@@ -38,7 +38,7 @@ bool has_cause(const CommandBook& book, const SentCommand& command, const Ledger
     case succeeded:
     case failed: return has_state(command.replies, state);
     case rejected:
-      // command-reference.md: a guard's rejection stays in `states` when a reply replaces it.
+      // commands.md: a guard's rejection stays in `states` when a reply replaces it.
       return has_state(command.replies, state) || command.guard ||
              (route == Route::mapping && entry.has_reason);
     case expired:
@@ -55,7 +55,7 @@ bool has_cause(const CommandBook& book, const SentCommand& command, const Ledger
 }
 
 // Returns true if the entry has the device's final reply, as far as "Late changes of state" and
-// "Mappings" in command-reference.md promise that.
+// mappings.md promises that.
 bool shows_reply(const CommandBook& book, const SentCommand& command, const LedgerEntry& entry) {
   const CommandState reply = command.replies.back();
   const bool may_lack_result = book.may_be_erased(command);
@@ -137,7 +137,7 @@ bool check_ledger(const CommandBook& book, const SentCommand& command,
     if (!has_ended(entry->state) || !is_kept)
       fail("it had another final state at " + book.world.time_text(command.ended_at));
   }
-  // A command on which its device works gets one more day: command-reference.md. The timer can run
+  // A command on which its device works gets one more day: commands.md. The timer can run
   // in the very step of a read, so it must have been due at the previous one.
   if (!has_ended(entry->state) && book.calm_at != no_event &&
       std::max(command.expires_by + day_ms, book.calm_at) + hour_ms < command.read_at)

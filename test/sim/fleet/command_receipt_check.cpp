@@ -11,7 +11,7 @@ constexpr WallMillis first_arrival_max = 30'000;
 constexpr WallMillis live_report_age_max = 1'000;  // gateways.md, "Reports that have waited".
 
 // Returns the latest time that the broker can give to a report that is fit for guards, or 0.
-// Without its own time, that is the report's arrival: command-reference.md, "Unfit values".
+// Without its own time, that is the report's arrival: guards-and-signatures.md, "Unfit values".
 WallMillis latest_time_of(const CommandBook& book, const CommandTarget& target,
                           const Report& report) {
   const World& world = book.world;
@@ -42,7 +42,7 @@ std::string find_guard_fault(const CommandBook& book, const SentCommand& command
   for (std::size_t serial = reports.size(); serial-- != 0;) {
     const Report& report = reports[serial];
     if (!guard.accepts(report.speed)) {
-      // A guard sees every acknowledged report (cluster-reference.md), and a refused one makes the
+      // A guard sees every acknowledged report (cluster-failures.md), and a refused one makes the
       // older values unfit (overload.md). A Pi uploads its backlog first (pi-in-a-car.md).
       if (report.answered_at == 0 || report.answered_at >= since) continue;
       return fault + " after report " + std::to_string(serial);
@@ -70,7 +70,7 @@ WallMillis last_delivery_of(const CommandBook& book, const SentCommand& command)
       std::ranges::any_of(command.target.start_requests,
                           [open](TimeSpan request) { return request.overlaps(open); });
   if (!may_be_started) return command.expires_by;
-  // A started job keeps its document for a day (aws-reference.md, "Job states"). A wrong clock
+  // A started job keeps its document for a day (from-aws-iot.md, "Job states"). A wrong clock
   // holds no command on which its device works (clocks.md).
   const bool is_job = command.target.route == CommandTarget::Route::jobs;
   return command.expires_by + (is_job ? day_ms : 0) + book.clock_lag();
@@ -103,7 +103,7 @@ void check_receipt(const CommandBook& book, const SentCommand& command) {
   if (target.route == Route::mapping && !command.receipts.empty() &&
       !book.is_undone({command.receipts.back(), world.wall()}))
     fail("a second time through a mapping");
-  // A job's guard is checked until the device's first report: aws-reference.md, "Job states".
+  // A job's guard is checked until the device's first report: from-aws-iot.md, "Job states".
   if (!command.guard || (target.route == Route::jobs && !command.replies.empty())) return;
   const std::string fault = find_guard_fault(book, command, *command.guard, since);
   if (fault.empty()) return;

@@ -19,7 +19,7 @@ struct ErasedData {
   // Returns true if the record was stored before the erasure, and is within its range.
   bool covers(const ReadRecord& record) const;
   // Returns true if the values of this report are erased too. The range can cover a record by its
-  // receipt, and leave its earlier values in the state and in events; see erasure-reference.md.
+  // receipt, and leave its earlier values in the state and in events; see erasure.md.
   bool covers_values(std::size_t serial) const {
     return serials.contains(serial) && !undatable.contains(serial) &&
            erasure.car->reports()[serial].measured_at >= erasure.from;

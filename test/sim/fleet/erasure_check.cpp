@@ -7,7 +7,7 @@ namespace naru::test {
 namespace {
 
 constexpr WallMillis erasure_watch_time = 4 * day_ms;  // Its data is read for this long.
-// An hour and two scrubs; see erasure-reference.md, "When the bytes leave the files".
+// An hour and two scrubs; see erasure.md, "When the bytes leave the files".
 constexpr WallMillis scrub_deadline = hour_ms + 30 * minute_ms;
 
 }  // namespace
@@ -42,7 +42,7 @@ void ErasureCheck::fail(const ErasedData& erased, const std::string& what) {
               world_.time_text(erased.erasure.ended_at) + ", but " + what);
 }
 
-// A read or a sink's request that began before the answer is in flight; see erasure-reference.md.
+// A read or a sink's request that began before the answer is in flight; see erasure.md.
 void ErasureCheck::on_sighting(const Sighting& sighting) {
   for (const ErasedData& each : erased_) {
     if (each.erasure.car == &sighting.car && sighting.asked_at > each.erasure.ended_at &&
@@ -117,7 +117,7 @@ void ErasureCheck::read_reports(const ErasedData& erased) {
 }
 
 // The state is empty, so an erasure or a restore must have covered the car's newest report. Without
-// the reports' own time, one that can have arrived with it is enough; see erasure-reference.md.
+// the reports' own time, one that can have arrived with it is enough; see erasure.md.
 void ErasureCheck::check_state_is_kept(const Car& car, WallMillis asked_at) {
   const DataEvents& events = world_.events;
   if (!events.restores.empty()) return;

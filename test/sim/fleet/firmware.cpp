@@ -96,7 +96,7 @@ void Firmware::reply(SentCommand& command, CommandState state, WallMillis retry_
         reply(command, state, std::min(retry_pause * 4, hour_ms));
       });
     }
-    // A resent publish cannot be the result of a mapped command: command-reference.md.
+    // A resent publish cannot be the result of a mapped command: mappings.md.
     const bool is_ignored = target_.route == CommandTarget::Route::mapping && *attempts > 1;
     if (is_ignored || command.replied_at != no_event) return;
     command.replied_at = book_.world.wall();

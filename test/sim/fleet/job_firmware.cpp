@@ -1,6 +1,6 @@
 // test/sim/fleet/job_firmware.cpp
 //
-// A car that gets its commands as AWS IoT jobs: aws-reference.md, "Job states".
+// A car that gets its commands as AWS IoT jobs: from-aws-iot.md, "Job states".
 #include <nlohmann/json.hpp>
 
 #include "broker/net/http/json_text.hpp"

@@ -34,7 +34,7 @@ struct KafkaExchange {
   std::uint64_t sender = 0, transactional_id = 0;  // Node ids. The second is 0 for none.
   std::uint64_t epoch = 0;                         // Of a write. A join returns it.
   std::vector<KafkaRecord> records{};              // Empty: a join, which starts a producer.
-  bool is_trial = false;  // Set for a write whose transaction is aborted.
+  bool is_trial = false;                           // Set for a write whose transaction is aborted.
   WallMillis sent_at = 0;
   std::vector<bool> is_rejected{};  // For each record of a write, once Kafka has got it.
 
@@ -47,10 +47,10 @@ class ModelKafka {
  public:
   enum class Outage : std::uint8_t {
     none,
-    stall,    // Requests wait, and connections stay open.
-    away,     // Requests wait, and an idle producer notices that too.
-    failure,  // Every request fails.
-    denial,   // An ACL allows each node only its own transactional id.
+    stall,      // Requests wait, and connections stay open.
+    away,       // Requests wait, and an idle producer notices that too.
+    failure,    // Every request fails.
+    denial,     // An ACL allows each node only its own transactional id.
     rejection,  // Every record is rejected, exactly as a bad one.
   };
   // The chances for each request, or for each report.

@@ -34,7 +34,8 @@ class RentalCheck final : public Part {
     rule.split = "samples";
     rule.time = "at";
     for (Server* const server : world.servers()) {
-      server->streams.push_back({Bytes{rental_stream}, Millis{90 * day_ms}, 0, 100'000, {}});
+      server->streams.push_back(
+          {Bytes{rental_stream}, Millis{90 * day_ms}, 0, 100'000, true, false, {}});
       server->options.rules.push_back(to_stream);
       server->options.rules.push_back(broker::make_rule(rule).value());
     }

@@ -2,7 +2,7 @@
 //
 // The feature `restore`: an operator takes a backup, and restores it hours or days later, sometimes
 // twice. Reads of the telemetry stream check that it holds what was acknowledged before it
-// (backup.md), and that no offset or sequence is used twice (stream-reference.md, "After data
+// (backup.md), and that no offset or sequence is used twice (streams.md, "After data
 // loss"). The part `commands` checks that no held command reaches its device.
 #include "test/sim/fleet/parts.hpp"
 #include "test/sim/fleet/sim_backup.hpp"

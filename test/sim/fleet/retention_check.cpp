@@ -165,7 +165,7 @@ class RetentionCheck final : public Part {
   }
 
   // A trim leaves 90% of the limit, less one record. Each node of a cluster can keep at least an
-  // equal part of the limit; see stream-reference.md, "Retention".
+  // equal part of the limit; see streams.md, "Retention".
   void check_size_deletion(const Sizes& sizes) {
     if (sizes.deleted.empty()) return;
     const std::uint64_t limit = stream().retention_bytes;

@@ -91,7 +91,7 @@ void SinkCheck::sum_traffic() {
 }
 
 // The size limit deletes the oldest records first, and each node can keep an equal share of it
-// (stream-reference.md). Only the attempts that were answered earlier are surely older.
+// (streams.md). Only the attempts that were answered earlier are surely older.
 WallMillis SinkCheck::earliest_expiry(const Report& report) const {
   constexpr std::uint64_t record_bytes_max = 300;
   if (losses_.empty()) return no_event;
@@ -145,7 +145,7 @@ void SinkCheck::check_arrivals(const Car& car) {
       const Arrival before = std::exchange(known->second, arrival);
       world_.count("sink: records repeated");
       if (before.serial != arrival.serial) complain("has the sequence of another report");
-      // After a restore, records can repeat (restore-reference.md).
+      // After a restore, records can repeat (backup.md).
       if (is_exactly_once_ && !has_restore_between(before.at, arrival.at))
         complain("arrives again despite exactly-once");
       continue;

@@ -55,8 +55,8 @@ class SinkCheck {
 
   World& world_;
   const bool is_exactly_once_;
-  std::map<Bytes, Received> received_;  // By car.
-  std::vector<WallMillis> losses_;      // When each lost record was counted, ascending.
+  std::map<Bytes, Received> received_;             // By car.
+  std::vector<WallMillis> losses_;                 // When each lost record was counted, ascending.
   using ReportId = std::pair<Bytes, std::size_t>;  // The car and the serial.
   // Rejected reports with their time of receipt, until the target accepts a newer record.
   std::map<ReportId, WallMillis> rejected_;

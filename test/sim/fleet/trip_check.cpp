@@ -41,7 +41,7 @@ class TripCheck final : public Part {
       // Otherwise skipped time would be a stall, in which the timers of alerts stand still.
       server->options.settings.idle_sweep = Millis{event_retention};
       for (const char* const name : {"alerts", "trips"})
-        server->streams.push_back({name, Millis{event_retention}, 0, 100'000, {}});
+        server->streams.push_back({name, Millis{event_retention}, 0, 100'000, true, false, {}});
     }
     read_at_ = world.wall() + rng_.below(event_retention / 2);
   }
@@ -92,7 +92,7 @@ class TripCheck final : public Part {
     });
   }
 
-  // Late events come in pairs between the others; see device-reference.md, "Late samples". An
+  // Late events come in pairs between the others; see alerts.md, "Late samples". An
   // erasure leaves a hole in the sequence, after which either event can follow.
   void check_events(const Car& car, const StreamReading& reading) {
     std::map<Bytes, Bytes> last_events;  // By alert.

@@ -68,8 +68,9 @@ void World::add_servers() {
 // The streams and rules of the packaged configuration, with an API listener.
 void World::configure(Server& server) {
   for (const char* const name : {"telemetry", "presence", "commands"})
-    server.streams.push_back({name, Millis{2 * day_ms}, 0, 100'000, {}});
-  server.streams.push_back({Bytes{broker::dead_letter_stream}, Millis{2 * day_ms}, 0, 100'000, {}});
+    server.streams.push_back({name, Millis{2 * day_ms}, 0, 100'000, true, false, {}});
+  server.streams.push_back(
+      {Bytes{broker::dead_letter_stream}, Millis{2 * day_ms}, 0, 100'000, true, false, {}});
   server.options.settings.fleet.presence_stream = "presence";
   server.options.settings.fleet.command_stream = "commands";
   broker::RuleText rule;

@@ -73,7 +73,7 @@ class Rentals {
     return std::span{reports}.subspan(first + 1, std::min(count, reports.size() - first - 1));
   }
 
-  // The error that device-reference.md states for a complete distance.
+  // The error that trips.md states for a complete distance.
   double stated_error() const {
     const double unmeasured = std::max(unmeasured_m_max, length / 100);
     if (odometer_step != 0) return unmeasured + odometer_step + 100;
