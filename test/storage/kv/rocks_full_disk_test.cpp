@@ -155,6 +155,10 @@ void check_space_returns(RocksKv& store) {
   if (!store.compact(Family::stream, "", ""))
     REQUIRE(store.compact(Family::stream, "", "").has_value());
   put_at_last(store, 0);
+  // RocksDB's own threads delete the old files, which can be after the compaction has returned.
+  const auto until = std::chrono::steady_clock::now() + std::chrono::seconds{30};
+  while (store.stats().free_bytes <= 6 << 20 && std::chrono::steady_clock::now() < until)
+    std::this_thread::yield();
   CHECK(store.stats().free_bytes > 6 << 20);
 }
 
