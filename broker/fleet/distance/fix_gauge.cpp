@@ -68,6 +68,7 @@ Way FixGauge::measure_leg(std::size_t fix) const {
   Way way{is_noisy_ ? straight : line, (1 - of_sphere) * std::sqrt(squared),
           straight * (1 + of_sphere + bends)};
   way.max = std::max(way.max, way.estimate);
+  way.bends = straight * bends;
   const Way by_speeds = speeds_.between(earlier.at, later.at);
   if (later.at - earlier.at <= road_interval_max) {
     if (earlier.speed && later.speed) way.max = std::max(way.max, by_speeds.estimate);

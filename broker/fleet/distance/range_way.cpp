@@ -10,7 +10,7 @@
 namespace naru::broker {
 namespace {
 
-constexpr double unmeasured_m_max = 500, unmeasured_share_max = 0.01;
+constexpr double unmeasured_m_max = 500, unmeasured_share_max = 0.01, bends_share_max = 0.15;
 
 // Reports that were dated by their receipt, and show more way than fits into their times.
 struct Burst {
@@ -80,7 +80,8 @@ DistanceSource choose_source(const FixGauge& fixes, const OdometerGauge& odomete
 }  // namespace
 
 bool is_measured(const Way& way) {
-  return std::round(way.unmeasured) < std::max(unmeasured_m_max, unmeasured_share_max * way.min);
+  return std::round(way.unmeasured) < std::max(unmeasured_m_max, unmeasured_share_max * way.min) &&
+         way.bends < unmeasured_m_max + bends_share_max * way.estimate;
 }
 
 RangeWay measure_range(Waypoints points, TimeSpan range) {

@@ -12,13 +12,21 @@ Way Way::without_assumption() const {
 }
 
 Way& Way::operator+=(const Way& other) {
-  return *this = {estimate + other.estimate, min + other.min, max + other.max,
-                  unmeasured + other.unmeasured, assumed_parked_ms + other.assumed_parked_ms};
+  return *this = {estimate + other.estimate,
+                  min + other.min,
+                  max + other.max,
+                  unmeasured + other.unmeasured,
+                  assumed_parked_ms + other.assumed_parked_ms,
+                  bends + other.bends};
 }
 
 Way operator-(const Way& a, const Way& b) {
-  return {a.estimate - b.estimate, a.min - b.min, a.max - b.max, a.unmeasured - b.unmeasured,
-          a.assumed_parked_ms - b.assumed_parked_ms};
+  return {a.estimate - b.estimate,
+          a.min - b.min,
+          a.max - b.max,
+          a.unmeasured - b.unmeasured,
+          a.assumed_parked_ms - b.assumed_parked_ms,
+          a.bends - b.bends};
 }
 
 Way part_inside(const Way& whole, Sides sides, double slack) {

@@ -21,6 +21,7 @@ struct Way {
   double unmeasured = 0;
   // The time that counts as parked, although neither a fix nor a reading has confirmed that.
   double assumed_parked_ms = 0;
+  double bends = 0;  // The part of `max` that allows for the road between two fixes.
 
   static Way exact(double metres) { return {metres, metres, metres}; }
   // For a time of which nothing is known.
