@@ -48,7 +48,13 @@ Result<void> check_renamed_stream(const Config& before, const Config& after,
     return old != before.sinks.end() && old->from == sink.from &&
            (sink.from == old_name || sink.from == new_name);
   });
-  if (affected == after.sinks.end()) return {};
+  if (affected == after.sinks.end()) {
+    const bool is_displaced = before.rules == after.rules && new_name.size() > old_name.size();
+    if (!has_writer || !is_displaced) return {};
+    return Error{Errc::busy, "stream " + old_name +
+                                 " is built in; configure it in the configuration file, or choose "
+                                 "another name"};
+  }
   return Error{Errc::busy, "sink " + affected->name + " reads the stream '" + affected->from +
                                "', and this would rename the built-in stream '" + old_name +
                                "' to '" + new_name + "'; change or delete the sink first"};

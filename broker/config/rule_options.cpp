@@ -109,11 +109,14 @@ RuleText text_of(const RuleConfig& rule, const LookupTable* table) {
 }
 
 void add_dead_letters(std::vector<StreamConfig>& streams) {
-  const auto is_there = std::ranges::find(streams, dead_letter_stream, &StreamConfig::name);
-  if (is_there != streams.end()) return;
-  StreamConfig& one = streams.emplace_back();
-  set_defaults(one, stream_options());
-  one.name = dead_letter_stream;
+  auto stream = std::ranges::find(streams, dead_letter_stream, &StreamConfig::name);
+  if (stream == streams.end()) {
+    stream = streams.emplace(stream);
+    set_defaults(*stream, stream_options());
+    stream->name = dead_letter_stream;
+    stream->follow_disk = true;  // A section must ask for that, as that of any stream.
+  }
+  if (!stream->places.by_key.contains("retention")) stream->retention = std::chrono::days{30};
 }
 
 std::vector<ConfigFault> faults_between(const std::vector<RuleConfig>& rules,

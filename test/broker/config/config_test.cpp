@@ -134,7 +134,7 @@ TEST_CASE("Dead letters have limits where there are rules, those of their sectio
   const std::string rule = "stream s\nrule r\nfrom a\nto s\n";
   const Config config = good(rule);
   REQUIRE(config.streams.size() == 2);
-  CHECK(config.streams[1].retention == config.streams[0].retention);
+  CHECK(config.streams[1].retention == std::chrono::days{30});
   CHECK(config.streams[1].keys_max == config.streams[0].keys_max);
   const Config own = good(rule + "stream dead-letter\nretention 1h\n");
   REQUIRE(own.streams.size() == 2);

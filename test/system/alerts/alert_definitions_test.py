@@ -163,7 +163,6 @@ def test_reload_reads_zones_again_and_a_lost_zone_clears_nothing(start_broker, j
     ("stream alerts\nretention 1h\n", {}, "alerts"),
     ("stream alerts\nrule mine\nfrom mine\nto alerts\n", {}, "naru-alerts"),
     ("stream alerts\n", {"rules/mine": {"from": "mine", "to": "alerts"}}, "naru-alerts"),
-    ("", {"streams/alerts": {}}, "naru-alerts"),
     ("stream naru-alerts\n", {}, "naru-alerts"),
 ])
 def test_a_users_stream_keeps_its_name(start_broker, join, sections, definitions, stream):
@@ -174,6 +173,17 @@ def test_a_users_stream_keeps_its_name(start_broker, join, sections, definitions
     assert broker.get("/v1/alerts")["stream"] == stream
     filled = {each["name"] for each in broker.get("/v1/streams")["streams"] if each["records"]}
     assert filled == {"telemetry", stream}
+
+
+def test_a_definition_cannot_displace_the_stream_of_existing_alerts(start_broker):
+    broker = start_broker(SETTINGS, SECTIONS)
+    api = client_of(broker)
+    api.put("/v1/alerts/low", LOW).expect(201)
+    assert "is built in" in api.put("/v1/streams/alerts", {"retention": "365d"}).error(409)
+    api.delete("/v1/alerts/low").expect()
+    api.put("/v1/streams/alerts", {"retention": "365d"}).expect(201)
+    api.put("/v1/alerts/low", LOW).expect(201)
+    assert broker.get("/v1/alerts")["stream"] == "naru-alerts"
 
 
 def test_a_sink_can_precede_the_first_alert_and_keeps_its_stream(start_broker, join, tmp_path):
