@@ -119,6 +119,14 @@ awaitable<DiskUsers> find_disk_users(Control* control, bool asks_others) {
   LaneScanner visit = [survey](const LaneState& lane) { return survey_lane(lane, *survey); };
   auto visiting = visit_led_lanes(control, std::move(visit));
   co_await std::move(visiting);
+  // The queue of a bridge is its upload, so the status must not advise deleting it.
+  if (!survey->sessions.largest.empty()) {
+    for (const NodeFacts::Bridge& bridge : control->facts().bridges) {
+      std::erase_if(survey->sessions.largest, [&bridge](const DiskUsers::User& each) {
+        return !bridge.removed && each.name == bridge.client_id;
+      });
+    }
+  }
   DiskUsers users = users_in(*survey);
   if (asks_others) {
     auto asking = ask_others(control, make_request("GET", "/v1/store"));

@@ -67,8 +67,8 @@ std::string DeniedUsers::warning(Instant now) const {
   if (count == 0) return {};
   if (count > shown_max) users += " and at least " + std::to_string(count - shown_max) + " more";
   return "the ACL keeps each user to its own topics, and has denied " + users +
-         "; to grant a user more, run `naru acl set NAME --user USER --access read --topic "
-         "'vehicles/#'` with the access and the topics that it needs";
+         "; to grant a user more, run `naru acl set NAME --user USER --access ACCESS --topic "
+         "FILTER` with only the access and the topics that it needs";
 }
 
 }  // namespace naru::broker

@@ -30,10 +30,10 @@ class DiskOutlook {
   // of a replicated cluster, so that its disk makes no lane reject data.
   std::string warning() const;
   std::string problem(bool is_covered) const;
+  std::string describe_users() const;  // Continues a sentence about the disk.
 
  private:
   void take_survey(DiskUsers users, Instant now);
-  std::string describe_users() const;
 
   const std::string store_directory_;
   const DiskWatch& disk_;

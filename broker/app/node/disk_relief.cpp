@@ -1,8 +1,11 @@
 // broker/app/node/disk_relief.cpp
 #include "broker/app/node/disk_relief.hpp"
 
+#include <utility>
+
 #include "broker/api/streams/give_way_calls.hpp"
 #include "broker/app/node/spawned_answer.hpp"
+#include "broker/text/format_size.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -76,6 +79,14 @@ std::vector<std::string> DiskRelief::warnings() const {
   const std::lock_guard lock{mutex_};
   if (!steps_.empty())
     warnings.push_back(disk_.describe_usage() + "; to keep room, the broker will delete " + steps_);
+  const std::int64_t headroom = disk_.headroom();
+  if (steps_.empty() && !outlook_.time_left() && disk_.room().streams &&
+      std::cmp_less(headroom, disk_.reserve())) {
+    warnings.push_back(disk_.describe_usage() + ", and has space for only " +
+                       format_size(static_cast<std::uint64_t>(std::max<std::int64_t>(headroom, 0)),
+                                   SizeStyle::estimated) +
+                       " more of stream records" + outlook_.describe_users());
+  }
   if (const std::uint64_t ended = ended_sessions_; ended != 0) {
     warnings.push_back("absent sessions ended for disk space since the node started: " +
                        std::to_string(ended) + "; see session_ended_for_space in the log");

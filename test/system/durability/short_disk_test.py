@@ -118,6 +118,19 @@ def test_the_oldest_records_make_room_for_new_ones(start_small):
     assert set(range(3000, 4000)) <= set(numbers)
 
 
+def test_a_short_disk_with_nothing_to_delete_has_a_warning(start_small):
+    node, disk, _ = start_small()
+    assert warnings(node) == ""
+    disk.fill(75)
+    wait_until(lambda: "has space for only" in warnings(node))
+
+
+def test_dead_letters_outlast_a_long_weekend(start_small):
+    node, _, _ = start_small()
+    streams = {each["name"]: each for each in node.get("/v1/streams")["streams"]}
+    assert streams["dead-letter"]["retention_s"] == streams["telemetry"]["retention_s"] == 30 * DAY
+
+
 def test_only_expired_records_go_while_a_sink_is_down(start_small, webhook):
     node, disk, clock = start_small(PACKAGED_SECTIONS + webhook.section)
     report(node, range(2000))
@@ -166,6 +179,7 @@ def test_the_queue_of_a_bridge_stays(start_small):
     squeeze_until(disk, gives_way(node), "a deletion")
     wait_until(lambda: count(node) < 2000)
     assert metric(node, "naru_queue_messages") >= 2000
+    assert "offline_session" not in str(node.get("/v1/store")["largest_users"])
     assert metric(node, "naru_disk_ended_sessions_total") == 0
 
 
