@@ -262,7 +262,7 @@ def test_dead_letters_show_their_reason(start_broker, tools):
     tools.pub(broker, V5, "-q", "1", "-t", "a", "-m", "{}")
     (line,) = naru(broker, "stream", "tail", "dead-letter").splitlines()
     assert line.split("\t")[4:] == ["{}", "r: key_missing: device_no"]
-    assert ["dead-letter", "2d"] in [
+    assert ["dead-letter", "30d"] in [
         [row.split("\t")[0], row.split("\t")[4]]
         for row in naru(broker, "stream", "list").splitlines()]
 

@@ -62,7 +62,7 @@ def test_a_pause_and_a_loss_are_warnings_on_each_node(start_cluster, join, tmp_p
 
 
 def test_a_misspelt_device_gets_a_warning(own_broker, join):
-    join(own_broker, V5, "car1")
+    join(own_broker, V5, "car1").publish("vehicles/car1/telemetry", b'{"speed": 1}', 1)
     for command in "cmd list", "devices tags", "devices trips", "devices history":
         unknown, known = (run_naru(own_broker, *command.split(), car) for car in ("cra1", "car1"))
         assert "check its spelling" in unknown.stderr and unknown.returncode == 0, command

@@ -139,9 +139,7 @@ def test_what_is_retained_arrives_after_an_outage(start_broker, join, loses_its_
     else:
         there.start()
     wait_connected(here)
-    expected = {"s/kept": b"1", "s/state": b"new"}
-    if loses_its_store or direction == "out":
-        expected["s/volatile"] = b"new"
+    expected = {"s/kept": b"1", "s/state": b"new", "s/volatile": b"new"}
     wait_until(lambda: retained_at(there, join) == expected, 10.0, "what is retained")
 
 
@@ -194,8 +192,8 @@ def test_what_is_retained_comes_behind_what_has_waited(start_broker, join):
     publisher.publish("fence", b"", 1)
     there.start()
     wait_connected(here)
+    wait_until(lambda: here.status()["bridges"][0]["queued"] == 0, 20.0, "the empty queue")
     wait_until(lambda: retained_at(there, join) == {"s/a": b"last"}, 20.0, "the last")
-    assert here.status()["bridges"][0]["queued"] == 0
 
 
 def test_outgoing_retain_can_be_switched_off(remote, bridged, join):

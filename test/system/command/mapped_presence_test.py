@@ -120,8 +120,8 @@ def test_presence_follows_the_changes_of_the_mapping(start_broker, join, tmp_pat
     wait_until(is_connected_after_a_report, 30, "the presence")
     hub.publish("hub/lamp1/availability", "offline", 1)
     await_connected(broker)
-    naru(broker, *words[:-2], "--via", "hub", "--result", "hub/${device}", "--succeeded-when",
-         "true")
+    naru(broker, "mapping", "set", "m", "--unset", "availability", "--result", "hub/${device}",
+         "--succeeded-when", "true")
     wait_until(lambda: hub.publish("hub/lamp1", "{}", 1) and connected(broker), 30, "a report")
     naru(broker, "mapping", "delete", "m")
     await_connected(broker)

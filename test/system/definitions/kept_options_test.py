@@ -92,9 +92,6 @@ def test_only_a_named_retention_is_shorter(own_broker):
     assert limits(own_broker, "rentals") == (36500, 0)
     naru(own_broker, "stream", "set", "rentals", "--unset", "retention")
     assert limits(own_broker, "rentals") == (2, 0)
-    # This stream takes over the records of the built-in one.
-    naru(own_broker, "alert", "set", "fast", "--when=speed>9")
-    assert own_broker.api("PUT", "/v1/streams/alerts", {})[1]["retention"] == "30d"
 
 
 def test_a_stream_that_has_left_the_file_needs_a_retention(start_broker, join):

@@ -317,7 +317,7 @@ def test_streams_are_listed_and_counted(own_broker, join):
     telemetry = streams["telemetry"]
     assert (telemetry["records"], telemetry["keys"]) == (12, 2)
     assert telemetry["bytes"] > 0
-    assert telemetry["retention_s"] == 48 * 3600
+    assert telemetry["retention_s"] == 30 * 24 * 3600
     own_broker.crash_and_restart()
     telemetry = {s["name"]: s for s in own_broker.status()["streams"]}["telemetry"]
     assert (telemetry["records"], telemetry["keys"]) == (12, 2)
