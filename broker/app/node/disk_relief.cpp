@@ -32,10 +32,11 @@ void DiskRelief::tick(const Round& round) {
     yield_ = std::move(yield);
     answered_at_ = clock_.now();
   }
-  if (yield_ && !asked_.valid()) judge(round);
+  judge(round);
 }
 
 void DiskRelief::judge(const Round& round) {
+  if (!yield_ || asked_.valid()) return;
   const DiskLevel level{disk_.headroom(), disk_.reserve(), outlook_.freeable_bytes()};
   const GiveWay order = decide_give_way(level, *yield_, round.store_now, is_short_);
   is_short_ = !order.empty();

@@ -136,9 +136,11 @@ void Housekeeper::run() {
     const auto streams = status_.sinks.is_waiting() ? std::vector<StreamRetention>{}
                                                     : undisputed(rules_.retentions(), membership_);
     retention.tick(streams, store_.clock, clock_.store_now());
-    resources_.relief().tick({shards_[0]->context(), control_, streams,
-                              std::min(space_keeper.freed_through(), journal_.swept_through()),
-                              clock_.store_now()});
+    if (!config_.cluster.witness) {  // It stores no records, so deleting them cannot help it.
+      resources_.relief().tick({shards_[0]->context(), control_, streams,
+                                std::min(space_keeper.freed_through(), journal_.swept_through()),
+                                clock_.store_now()});
+    }
     left_streams.tick(round);
     scrubber.tick();
     const bool is_short = resources_.relief().is_short();

@@ -5,9 +5,9 @@ import contextlib
 import pytest
 from cluster_actions import await_format, await_problem, metric, naru
 from fast_clock import DAY, PACKAGED_SECTIONS, FastClock
-from narud_server import Server, wait_until
+from narud_server import Server, let_pass, wait_until
 from raw_mqtt import V5, keep
-from replicated_cluster import await_settled
+from replicated_cluster import ReplicatedCluster, await_settled
 from scripted_http import Response, ScriptedServer
 from small_disk import SmallDisk
 from stored_reports import send_reports, stored_numbers
@@ -199,6 +199,19 @@ def test_the_lanes_of_all_leaders_give_way_to_one_short_disk(start_cluster):
         numbers = set(stored_numbers(nodes[1]))
         assert set(range(2500, 3000)) <= numbers
         assert numbers.isdisjoint(range(CARS))
+
+
+def test_nothing_gives_way_to_the_disk_of_a_witness(found):
+    cluster = ReplicatedCluster(3, SETTINGS, PACKAGED_SECTIONS, ["", "", "cluster_witness true"])
+    first, _, witness = cluster.nodes
+    with contextlib.closing(SmallDisk(witness)) as disk:
+        await_settled(found(cluster).nodes)
+        await_format(cluster.nodes)
+        report(first, range(1000))
+        for _ in range(12):  # A data node has begun to delete by then.
+            disk.fill(80)
+            let_pass(1)
+        assert count(first) == 1000
 
 
 def test_a_definition_needs_format_6_for_the_new_options(start_broker):
