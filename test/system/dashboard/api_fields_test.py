@@ -94,7 +94,15 @@ KINDS = {
         "streams/{}",
         "Edit limits",
         "Save",
-        [{"retention": "7d", "retention_bytes": "2G", "keys_max": "500"}],
+        [
+            {
+                "retention": "7d",
+                "retention_bytes": "2G",
+                "wait_for_sinks": "false",
+                "follow_disk": "true",
+                "keys_max": "500",
+            }
+        ],
     ),
     "acl": (
         "AclEntryRequest",

@@ -118,7 +118,8 @@ def test_the_overview_shows_a_warning_and_a_rejecting_rule(start_broker, open_ta
     door = join(broker)
     for _ in range(20):
         door.publish("doors/7", b"{}", 1)
-    expect(health.get_by_role("heading")).to_have_text("1 problem, 1 warning")
+    expect(health.get_by_role("heading")).to_have_text("1 problem, 2 warnings")
+    expect(health).to_contain_text("nread dead letters")
     expect(health).to_contain_text("Rule doors turns nearly all its messages into dead letters")
 
 

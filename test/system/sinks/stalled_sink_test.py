@@ -31,7 +31,7 @@ def stored(broker):
 
 
 def test_a_stalled_sink_says_when_retention_reaches_it(scripted, start_broker):
-    server, broker = start_stalled(scripted, start_broker, "retention 10h")
+    server, broker = start_stalled(scripted, start_broker, "retention 10h\nwait_for_sinks false")
     assert "reaches the sink's oldest record in about 9 h" in await_problem(broker, "stalled")
     assert 9 * 3600 < sink(broker)["retention_in_s"] < 10 * 3600
     server.script = lambda _: Response()
@@ -41,7 +41,7 @@ def test_a_stalled_sink_says_when_retention_reaches_it(scripted, start_broker):
 
 def test_naru_sinks_says_when_retention_reaches_a_paused_sink(scripted, start_broker):
     server = scripted(lambda _: Response())
-    stream = STREAM.replace("stream reports", "stream reports\nretention 10h")
+    stream = STREAM.replace("stream reports", "stream reports\nretention 10h\nwait_for_sinks false")
     broker = start_broker("", sections("http", f"url {server.url}", stream))
     name = sink(broker)["name"]
     naru(broker, "sinks", "pause", name)

@@ -20,6 +20,16 @@ const LIMITS: Input[] = [
     label: "Size",
     hint: "The oldest records beyond it are deleted. Such as 2G.",
   },
+  {
+    key: "wait_for_sinks",
+    label: "Wait for sinks",
+    hint: "false deletes an old record even if a sink has not sent it.",
+  },
+  {
+    key: "follow_disk",
+    label: "Follow the disk",
+    hint: "true gives up the oldest sent records when the disk is short of space.",
+  },
   { key: "keys_max", label: "Most keys" },
 ];
 
