@@ -7,7 +7,8 @@
 namespace naru::broker {
 namespace {
 
-constexpr double fix_noise_m = 20;  // Of the difference between two fixes.
+constexpr double fix_noise_m = 20;           // Of the difference between two fixes.
+constexpr double dense_leg_ms_max = 15'000;  // Shorter legs follow the road, and turn by noise.
 
 double heading_between(GeoPoint from, GeoPoint to) {
   const double east = std::remainder(to.lon - from.lon, 360);
@@ -68,10 +69,10 @@ Way FixGauge::measure_leg(std::size_t fix) const {
   Way way{is_noisy_ ? straight : line, (1 - of_sphere) * std::sqrt(squared),
           straight * (1 + of_sphere + bends)};
   way.max = std::max(way.max, way.estimate);
-  way.bends = straight * bends;
   const Way by_speeds = speeds_.between(earlier.at, later.at);
   if (later.at - earlier.at <= road_interval_max) {
     if (earlier.speed && later.speed) way.max = std::max(way.max, by_speeds.estimate);
+    if (millis > dense_leg_ms_max) way.bends = way.max - way.estimate;
   } else if (!is_explained(fix)) {
     way.max = std::max(way.max, reach_m(millis));
     way.unmeasured = way.max - way.min;

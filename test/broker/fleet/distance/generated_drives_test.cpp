@@ -160,6 +160,23 @@ TEST_CASE("distance: an ordinary rental is complete") {
   }
 }
 
+TEST_CASE("distance: a line that the speeds show to be far too short is not complete") {
+  Rentals car{1};
+  car.odometer_step = 0;
+  car.reports.clear();
+  // At 50 km/h through a grid of streets, whose corners one fix a minute does not show.
+  for (unsigned minute = 0; minute <= 40; ++minute) {
+    const double diagonal = 420.0 * (std::clamp(minute, 5U, 35U) - 5);
+    const bool moves = minute > 5 && minute < 35;
+    car.reports.push_back({day_start + minute * 60 * second, moves ? 14.0 : 0, diagonal, diagonal});
+  }
+  car.range = {day_start + 120 * second, day_start + 2'280 * second};
+  const DistanceAnswer answer = car.answer();
+  CAPTURE(car.json);
+  CHECK(bounds(answer, 24'000));
+  CHECK(answer.status == DistanceStatus::waiting);
+}
+
 TEST_CASE("distance: the bounds hold for a dead zone, and for each part of its upload") {
   std::size_t open = 0;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
