@@ -172,6 +172,7 @@ class Server:
             lines.append("listener auto 127.0.0.1")
         lines.append(DEFAULT_SECTIONS if self.sections is None else self.sections)
         if not self.settings and self.sections is None:  # Only the environment asks for a file.
+            lines[-1] = DEFAULT_SECTIONS.replace("48h", "30d\nfollow_disk true")  # As built in.
             lines.append(STATE_RULE)
         self.config_file.write_text("\n".join(lines) + "\n")
 

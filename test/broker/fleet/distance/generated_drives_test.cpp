@@ -168,7 +168,7 @@ TEST_CASE("distance: a line that the speeds show to be far too short is not comp
   for (unsigned minute = 0; minute <= 40; ++minute) {
     const double diagonal = 420.0 * (std::clamp(minute, 5U, 35U) - 5);
     const bool moves = minute > 5 && minute < 35;
-    car.reports.push_back({day_start + minute * 60 * second, moves ? 14.0 : 0, diagonal, diagonal});
+    car.reports.push_back({day_start + second * 60 * minute, moves ? 14.0 : 0, diagonal, diagonal});
   }
   car.range = {day_start + 120 * second, day_start + 2'280 * second};
   const DistanceAnswer answer = car.answer();
