@@ -21,5 +21,7 @@ inline constexpr Feature give_way{6, "making room for another node's disk"};
 inline constexpr Feature retention_options{6, "defining wait_for_sinks or follow_disk"};
 // At version 5 an open distance searches all later records for late reports.
 inline constexpr Feature late_uploads{6, "noting when late reports were received"};
+// At version 5 a client without an id ends its user's session if another node leads the lane.
+inline constexpr Feature spared_sessions{6, "connecting beside a persistent session"};
 
 }  // namespace naru::feature

@@ -90,6 +90,10 @@ struct ShardSettings : DeliverySettings {
   Place leader_of(LaneId lane) const {
     return cluster.leaders.empty() ? shard_of_lane(lane) : cluster.leaders[lane];
   }
+  // Returns true if the lane's leader is on this node, or is sure to understand the feature.
+  bool leader_supports(LaneId lane, Feature feature) const {
+    return member_of(leader_of(lane)) == cluster.member || cluster.supports(feature);
+  }
 };
 
 }  // namespace naru::broker

@@ -72,7 +72,11 @@ class ConnectionTable {
     return found != companions_.end() && (*found)->client_id == client_id ? *found : nullptr;
   }
   bool is_companion(Connection& c) const { return companions_.contains(&c); }
-  void add_companion(Connection& c) { companions_.insert(&c); }
+  void add_companion(Connection& c) {
+    stop_sharing(c);
+    clean_.erase(&c);
+    companions_.insert(&c);
+  }
   // Replaces the holder of its client id.
   void set_holder(Connection& c) {
     companions_.erase(&c);

@@ -323,7 +323,7 @@ void Handshake::attach(Connection& c, const mqtt::Connect& connect) {
   const bool may_wait = settings.cluster.is_replicated && !needs_no_leader(c);
   if (!has_leader && !may_wait) return attach_without_leader(c);
   note_gap(context_, c);
-  hop::Attach request = attach_of(c);
+  hop::Attach request = NameSharing{context_, disconnector_}.introduction_of(c);
   if (connect.will) {
     request.will = encode_will(c, *connect.will, publisher_.next_origin(), context_.wall);
   }
@@ -354,9 +354,12 @@ void Handshake::attach_without_leader(Connection& c) {
 void Handshake::on(const hop::Attached& attached) {
   Connection* const c = context_.connections.find(attached.connection);
   if (c == nullptr) return;
+  const bool is_beside = attached.result == hop::AttachResult::beside;
+  if (is_beside) context_.connections.add_companion(*c);
   if (c->is_live()) c->reading.unblock(ReadBlock::presence);  // The answer to a hop::Present.
   if (c->state != Connection::State::attaching) return;
-  if (attached.result != hop::AttachResult::accepted) return on_attach_refused(*c, attached.result);
+  if (attached.result != hop::AttachResult::accepted && !is_beside)
+    return on_attach_refused(*c, attached.result);
   ++context_.counters.connects;
   c->session = attached.session;
   c->epoch = attached.epoch;

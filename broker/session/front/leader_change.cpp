@@ -4,6 +4,7 @@
 #include "broker/session/context/bridge_lock_id.hpp"
 #include "broker/session/context/group_identity.hpp"
 #include "broker/session/front/connection_values.hpp"
+#include "broker/session/front/name_sharing.hpp"
 
 namespace naru::broker {
 
@@ -93,7 +94,8 @@ void LeaderChange::announce(Connection& c) {
     resumption_.request(c);
   } else if (has_new_leader(c.lane)) {
     c.reading.block(ReadBlock::presence);
-    context_.to_leader(c.lane).emplace_back(hop::Present{attach_of(c)});
+    context_.to_leader(c.lane).emplace_back(
+        hop::Present{NameSharing{context_, disconnector_}.introduction_of(c)});
     context_.offer_commands(c);
   }
   for (const FilterView& row : c.subscriptions.filters) {

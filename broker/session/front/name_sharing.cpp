@@ -2,6 +2,7 @@
 #include "broker/session/front/name_sharing.hpp"
 
 #include "broker/session/front/connection_values.hpp"
+#include "storage/base/features_6.hpp"
 
 namespace naru::broker {
 
@@ -17,6 +18,14 @@ bool NameSharing::join(Connection& c) {
   return true;
 }
 
+hop::Attach NameSharing::introduction_of(const Connection& c) const {
+  hop::Attach attach = attach_of(c);
+  if (context_.connections.find_holder(c.client_id) == &c && c.subscriptions.filters.size() == 0 &&
+      context_.settings.leader_supports(c.lane, feature::spared_sessions))
+    attach.protocol |= hop::spares_session;
+  return attach;
+}
+
 bool NameSharing::take_over(Connection& c) {
   if (!context_.connections.is_companion(c) || !make_holder(c)) return false;
   context_.to_leader(c.lane).emplace_back(attach_of(c));
@@ -28,7 +37,7 @@ void NameSharing::release(Connection& c) {
   Connection* const companion = context_.connections.find_companion(c.client_id);
   if (companion == nullptr || !make_holder(*companion)) return;
   // Unlike an Attach, this leaves the id to a client that has taken it from the holder.
-  context_.to_leader(c.lane).emplace_back(hop::Present{attach_of(*companion)});
+  context_.to_leader(c.lane).emplace_back(hop::Present{introduction_of(*companion)});
 }
 
 bool NameSharing::make_holder(Connection& companion) {

@@ -6,9 +6,7 @@
 namespace naru::broker {
 
 void report_reply_path(FrontContext& context, const Connection& c, hop::ReplyPath::Event event) {
-  const ClusterView& view = context.settings.cluster;
-  const bool is_local = member_of(context.settings.leader_of(c.lane)) == view.member;
-  if (is_local || view.supports(feature::reply_paths))
+  if (context.settings.leader_supports(c.lane, feature::reply_paths))
     context.to_leader(c.lane).emplace_back(hop::ReplyPath{c.client_id, c.id, event});
 }
 

@@ -9,7 +9,8 @@
 
 namespace naru::broker::hop {
 
-enum class AttachResult : std::uint8_t { accepted, wrong_identity, no_space, overtaken };
+// `beside` answers only an Attach with spares_session.
+enum class AttachResult : std::uint8_t { accepted, wrong_identity, no_space, overtaken, beside };
 struct Attached {
   ConnectionId connection = 0;
   AttachResult result = AttachResult::accepted;

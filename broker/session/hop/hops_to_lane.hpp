@@ -9,6 +9,10 @@
 
 namespace naru::broker::hop {
 
+// Set in Attach::protocol by a client that has not chosen its id, and only publishes so far. If its
+// user has a persistent session under that id, the lane leaves everything as it is.
+inline constexpr std::uint8_t spares_session = 0x40;
+
 struct Attach {
   ConnectionId connection = 0;
   Bytes client_id, identity, address;

@@ -16,6 +16,7 @@ void LaneClients::on(hop::Attach& attach) {
   Clients& clients = clients_.of(attach.client_id);
   const auto busy = clients.busy.find(attach.client_id);
   if (busy != clients.busy.end()) return line_up(busy->second, attach);
+  if (stays_beside(attach)) return;
   if (is_bridge_lock(attach.client_id, attach.address) && find(attach.client_id) != nullptr) {
     const hop::Attached is_held{attach.connection, hop::AttachResult::overtaken, false, 0, 0};
     return context_.to_front(attach.connection, is_held);
@@ -50,6 +51,18 @@ void LaneClients::take_over(const Presence& older, const hop::Attach& attach) {
   ++context_.counters.takeovers;
   parts_.reconnects.on_takeover(arrival_of(attach), older.address);
   context_.to_front(older.connection, hop::Evict{older.connection, taken_over});
+}
+
+bool LaneClients::stays_beside(hop::Attach& attach) {
+  if ((attach.protocol & hop::spares_session) == 0) return false;
+  attach.protocol ^= hop::spares_session;
+  LaneState& lane = context_.led(cluster::lane_of(attach.client_id));
+  const Client* const client = lane.find_client(attach.client_id);
+  if (client == nullptr || !client->session || client->row.identity != attach.identity)
+    return false;
+  context_.to_front(attach.connection, hop::Attached{attach.connection, hop::AttachResult::beside,
+                                                     false, 0, next_epoch(lane)});
+  return true;
 }
 
 bool LaneClients::waits_for_goodbye(hop::Attach& attach) {
@@ -88,6 +101,7 @@ void LaneClients::on(hop::Present& present) {
     return context_.to_front(attach.connection,
                              hop::Attached{attach.connection, accepted, false, 0, known->epoch});
   }
+  if (stays_beside(attach)) return;
   if (known == nullptr && !is_busy(attach.client_id)) {
     attach_now(attach);
     return context_.notify(&DeviceEvents::on_resumed, attach.client_id);

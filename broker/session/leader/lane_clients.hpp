@@ -126,6 +126,8 @@ class LaneClients {
   void take_over(const Presence& older, const hop::Attach& attach);
   ReconnectTracker::Arrival arrival_of(const hop::Attach& attach) const;
   void attach_now(hop::Attach& attach);
+  // Clears hop::spares_session. Returns true if it has answered the request.
+  bool stays_beside(hop::Attach& attach);
   bool waits_for_goodbye(hop::Attach& attach);
   void connect_row(storage::SessionRow& row, hop::Attach& attach, std::uint64_t epoch);
   void make_present(hop::Attach& attach, std::uint64_t epoch);

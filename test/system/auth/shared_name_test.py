@@ -2,9 +2,10 @@
 
 import pytest
 
+from cluster_actions import await_format
 from command_devices import send_command
 from narud_server import wait_until
-from raw_mqtt import V5, V311, Will
+from raw_mqtt import V5, V311, Will, keep
 
 TAKEN_OVER = 0x8E
 TELEMETRY, COMMANDS = "vehicles/car1/telemetry", "vehicles/car1/commands/+"
@@ -79,3 +80,42 @@ def test_any_other_connection_of_the_user_replaces_both(node, log_in, options):
     publisher.expect_refusal(TAKEN_OVER)
     device.subscribe(COMMANDS, 1)
     expect_command(node, device)
+
+
+@pytest.mark.parametrize("is_online", [False, True])
+def test_a_publisher_leaves_its_users_persistent_session_alone(node, log_in, is_online):
+    logger = log_in(client_id="logger", **keep(V5))
+    logger.subscribe("vehicles/car1/#", 1)
+    if not is_online:
+        logger.disconnect()
+        wait_until(lambda: node.is_disconnected("car1"))
+    publishers = [log_in(), log_in()]
+    for number, publisher in enumerate(publishers):
+        publisher.publish(TELEMETRY, str(number), 1)
+        publisher.disconnect()
+    if not is_online:
+        logger = log_in(client_id="logger", **keep(V5))
+        assert logger.connack.session_present
+    assert [logger.take().payload for _ in publishers] == [b"0", b"1"]
+    assert node.counter("takeovers") == 0
+
+
+def test_a_device_that_subscribes_replaces_its_persistent_session(node, log_in):
+    log_in(client_id="car1", **keep(V5)).disconnect()
+    device = log_in()
+    device.subscribe(COMMANDS, 1)
+    expect_command(node, device)
+
+
+def test_a_publisher_on_any_node_spares_the_session(start_cluster, dial):
+    nodes = start_cluster("listener auto 127.0.0.1\nclientid_from username")
+    await_format(nodes)
+    logger = dial(nodes[0])
+    logger.connect("logger", username="car1", **keep(V5))
+    logger.subscribe("vehicles/car1/#", 1)
+    for number, each in enumerate(nodes):
+        publisher = dial(each)
+        publisher.connect("", username="car1")
+        publisher.publish(TELEMETRY, str(number), 1)
+        publisher.disconnect()
+        assert logger.take().payload == str(number).encode()

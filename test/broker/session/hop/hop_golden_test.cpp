@@ -66,6 +66,7 @@ TEST_CASE("What a hop says as a number keeps its number", "[hop][golden]") {
   static_assert(static_cast<int>(hop::AttachResult::accepted) == 0);
   static_assert(static_cast<int>(hop::AttachResult::no_space) == 2);
   static_assert(static_cast<int>(hop::AttachResult::overtaken) == 3);
+  static_assert(static_cast<int>(hop::AttachResult::beside) == 4);
   static_assert(static_cast<int>(Route::Kind::connection) == 0);
   static_assert(static_cast<int>(Route::Kind::rule) == 2);
   static_assert(static_cast<int>(MemberState::left) == 2);
