@@ -129,7 +129,8 @@ void DistanceJob::list_gap(TimeSpan gap) {
 void DistanceJob::finish_piece() {
   const auto [range, readable] = pieces_[piece_++];
   const bool is_end_erased = readable.to != UINT64_MAX;
-  DistanceMeter::Measured measured = meter_->finish({is_expired_, is_end_erased});
+  DistanceMeter::Measured measured =
+      meter_->finish({is_expired_, readable.from != 0, is_end_erased});
   meter_.reset();
   skip_erased(range.from);
   measured_until_ = range.to;

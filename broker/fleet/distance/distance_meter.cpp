@@ -108,9 +108,10 @@ DistanceMeter::Measured DistanceMeter::finish(Limits limits) {
   Measured measured{measure_range(points_, query_.range)};
   const WallMillis first = points_.empty() ? to : std::min(points_.front().at, to);
   const WallMillis last = points_.empty() ? to : std::clamp(points_.back().at, from, to);
-  // A device without an earlier sample has stood, if it stands at its first one.
+  // An erasure can take the last sample before a night. The next rental must not depend on it.
+  const bool is_parked = limits.is_start_erased && !points_.empty() && !points_.front().moves;
   const bool has_stood = !points_.empty() && points_.front().at <= to && !limits.is_start_expired &&
-                         (!points_.front().moves || from == 0);
+                         (is_parked || from == 0);
   measured.is_start_open = first > from && !has_stood;
   measured.is_end_open = is_end_open(limits);
   if (measured.is_start_open) measured.way += Way::unseen(static_cast<double>(first - from));

@@ -18,6 +18,7 @@ class DistanceMeter {
   // What is known about the samples that would precede the first one, and follow the last one.
   struct Limits {
     bool is_start_expired = false;  // Set if retention may have deleted samples of the range.
+    bool is_start_erased = false;   // Set if an erased range precedes the samples.
     bool is_end_erased = false;     // Set if an erased range follows, so no sample can close it.
   };
   struct Measured : RangeWay {

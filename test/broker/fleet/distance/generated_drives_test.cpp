@@ -177,6 +177,20 @@ TEST_CASE("distance: a line that the speeds show to be far too short is not comp
   CHECK(answer.status == DistanceStatus::waiting);
 }
 
+TEST_CASE("distance: a rental before the first stored report is not complete") {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    CAPTURE(seed);
+    Rentals car{seed};
+    const WallMillis returned_at = car.range.to - 1;
+    const auto is_earlier = [&](const Rentals::Report& each) { return each.at < returned_at; };
+    Rentals::Report parked = *std::ranges::find_last_if(car.reports, is_earlier).begin();
+    parked.at = returned_at;
+    std::erase_if(car.reports, is_earlier);
+    car.reports.push_back(parked);
+    CHECK_FALSE(check_answer(car));
+  }
+}
+
 TEST_CASE("distance: the bounds hold for a dead zone, and for each part of its upload") {
   std::size_t open = 0;
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
