@@ -1,16 +1,18 @@
 #include "storage/base/rate_limit.hpp"
 
+#include <algorithm>
+
 namespace naru {
 
 RateLimit::Verdict RateLimit::ask(std::string_view key, Instant now) {
   Place& place = find_place(key, now);
-  if (now < place.next) {
+  if (now + lead_ < place.next) {
     ++place.swallowed;
     ++swallowed_;
     return {};
   }
   const Verdict verdict{true, place.swallowed};
-  place = {now + interval_, 0};
+  place = {std::max(now, place.next) + interval_, 0};
   return verdict;
 }
 

@@ -1,6 +1,7 @@
 // storage/base/rate_limit.hpp
 //
-// RateLimit lets one event per key and interval through and counts those it swallowed.
+// RateLimit lets one event per key and interval through and counts those it swallowed. A key that
+// has been quiet can have `burst` events at once.
 //
 // Sans-IO. Lives on one thread; a value. Holds at most `keys` keys: beyond, and while all of them
 // are recent, further keys share one place, so that inventing keys gains nothing.
@@ -23,8 +24,8 @@ class RateLimit {
     std::uint64_t swallowed = 0;  // Under this key since the last that passed.
   };
 
-  explicit RateLimit(Duration interval, std::size_t keys = 256)
-      : interval_(interval), keys_(keys) {}
+  explicit RateLimit(Duration interval, std::size_t keys = 256, int burst = 1)
+      : interval_(interval), lead_((burst - 1) * interval), keys_(keys) {}
 
   Verdict ask(std::string_view key, Instant now);
   std::uint64_t swallowed() const { return swallowed_; }
@@ -38,6 +39,7 @@ class RateLimit {
   void forget_quiet(Instant now);
 
   Duration interval_;
+  Duration lead_;  // How far Place::next may be ahead when an event passes.
   std::size_t keys_;
   std::uint64_t swallowed_ = 0;
   Instant next_tidy_{Duration::min()};

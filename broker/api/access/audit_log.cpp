@@ -23,15 +23,6 @@ constexpr std::size_t audited_value_bytes = 4'096, audited_payload_bytes = 1'024
 constexpr std::size_t audited_fields_max = 16;
 constexpr Seconds audit_timeout{1};
 constexpr std::size_t refused_target_bytes = 512;
-
-// A caller can have `burst` refusals recorded at once, and then one in each interval.
-struct RefusalRate {
-  int burst;
-  Seconds interval;
-};
-constexpr RefusalRate caller_refusals{100, Seconds{60}};
-// In 30 days, this takes less than a quarter of the smallest built-in size limit.
-constexpr RefusalRate anonymous_refusals{10, Seconds{900}};
 constexpr BytesView anonymous_caller = "anonymous";
 
 struct PendingAudit {
@@ -112,16 +103,10 @@ void AuditLog::record_denial(const HttpRequest& request, BytesView operation, un
 
 bool AuditLog::admit_refusal(Json& record) {
   const Bytes caller = record.at("caller").get<Bytes>();
-  const RefusalRate rate = caller == anonymous_caller ? anonymous_refusals : caller_refusals;
-  RefusalBudget& budget = refusals_.put(caller);
-  const Instant now = SystemClock{}.now();
-  const Instant full_at = std::max(budget.full_at, now) + rate.interval;
-  if (full_at > now + rate.burst * rate.interval) {
-    ++budget.suppressed;
-    return false;
-  }
-  if (budget.suppressed != 0) record["suppressed"] = budget.suppressed;
-  budget = {full_at, 0};
+  RateLimit& limit = caller == anonymous_caller ? anonymous_refusals_ : refusals_;
+  const RateLimit::Verdict verdict = limit.ask(caller, SystemClock{}.now());
+  if (!verdict.pass) return false;
+  if (verdict.swallowed != 0) record["suppressed"] = verdict.swallowed;
   record.erase("body");  // Nothing has checked it, so it can have a secret under any name.
   record["target"] = record.at("target").get<Bytes>().substr(0, refused_target_bytes);
   return true;

@@ -9,13 +9,13 @@
 // cannot push the changes out of the stream. All callers without a credential share one budget.
 //
 // Used on shard 0. Owned by ApiEndpoint. Bounded by one record for each request in progress, and by
-// those that still wait for their commit. It remembers the budgets of 8,192 callers.
+// those that still wait for their commit. It remembers the budgets of 4,096 callers.
 #pragma once
 
 #include <boost/asio/io_context.hpp>
 
 #include "broker/api/call/call.hpp"
-#include "storage/base/recent_map.hpp"
+#include "storage/base/rate_limit.hpp"
 
 namespace naru::broker {
 
@@ -36,11 +36,6 @@ class AuditLog {
   void record_denial(const HttpRequest& request, BytesView operation, unsigned status);
 
  private:
-  struct RefusalBudget {
-    Instant full_at{Duration::min()};  // Each record postpones it by one interval.
-    std::uint64_t suppressed = 0;      // Refusals since the last record.
-  };
-
   // Returns false if the caller has no budget left. Otherwise shortens the record.
   bool admit_refusal(Json& record);
   awaitable<void> store(Json record);
@@ -48,7 +43,9 @@ class AuditLog {
   boost::asio::io_context& io_;
   Control& control_;
   Bytes stream_;
-  RecentMap<Bytes, RefusalBudget> refusals_{4'096};  // By caller.
+  RateLimit refusals_{Seconds{60}, 4'096, 100};  // By caller.
+  // In 30 days, these take less than a quarter of the smallest built-in size limit.
+  RateLimit anonymous_refusals_{Seconds{900}, 1, 10};
 };
 
 }  // namespace naru::broker
