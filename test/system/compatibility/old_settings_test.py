@@ -43,8 +43,10 @@ def test_an_earlier_behaviour_is_logged_and_has_no_effect(node_with, version, li
     node = node_with(version, line).start()
     assert ignored_behaviours(node) == ignored
     status = node.status()
+    letters = len(node.records("dead-letter"))
+    warnings = [each.partition(";")[0] for each in status["warnings"]]
     assert status["behaviour"] == "0.5"
-    assert all(each.startswith("unread dead letters") for each in status["warnings"])
+    assert warnings == [f"unread dead letters: {letters}"] * (letters != 0)
     code, answer = node.api("DELETE", "/v1/devices/car-1")
     assert code == 400 and "all=true" in answer["error"]
 
