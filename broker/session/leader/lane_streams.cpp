@@ -186,10 +186,14 @@ void LaneStreams::enforce_retention(BytesView stream, const FirstToKeep& first_t
     if (!context_.decides(lane.lane())) return;
     const auto found = lane.streams().find(stream);
     if (found == lane.streams().end()) return;
-    UnitDraft unit{context_.units};
-    trim(lane, stream, first_to_keep(lane.lane(), found->second), unit);
-    unit.submit(false);
+    trim_to(lane, stream, first_to_keep(lane.lane(), found->second));
   });
+}
+
+void LaneStreams::trim_to(LaneState& lane, BytesView stream, std::uint64_t first_to_keep) {
+  UnitDraft unit{context_.units};
+  trim(lane, stream, first_to_keep, unit);
+  unit.submit(false);
 }
 
 void LaneStreams::trim(LaneState& lane, BytesView stream, std::uint64_t point, UnitDraft& unit) {

@@ -43,6 +43,8 @@ class LaneStreams {
   // Trims each lane that this shard leads to the offset that `first_to_keep` returns for it.
   using FirstToKeep = std::function<std::uint64_t(LaneId, const StreamLane&)>;
   void enforce_retention(BytesView stream, const FirstToKeep& first_to_keep);
+  // Does the same for one lane.
+  void trim_to(LaneState& lane, BytesView stream, std::uint64_t first_to_keep);
   // All records that are on disk go. False: there are none.
   bool clear(BytesView stream, std::uint64_t request);
   // So that the next start reads little; then nothing more is appended.

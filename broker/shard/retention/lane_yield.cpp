@@ -101,22 +101,23 @@ void add_yield(ShardCore& core, const LaneState& lane, const YieldRules& rules, 
 
 std::vector<Bytes> give_way(ShardCore& core, LaneState& lane, const YieldRules& rules,
                             const GiveWay& order) {
+  if (!core.lanes().context().decides(lane.lane())) return {};
   const StoreMillis now = core.lanes().context().store_now;
   for (const StreamRetention& each : rules.streams) {
-    const auto first_to_keep = [&](LaneId id, const StreamLane& records) -> std::uint64_t {
-      if (id != lane.lane()) return 0;
-      const YieldEnds ends = yield_ends(each, lane, records, now);
-      return std::max(end_through(spans_before(records, ends.expired), order.expired_through),
-                      end_through(spans_before(records, ends.sent), order.sent_through));
-    };
-    core.lanes().streams().enforce_retention(each.stream, std::cref(first_to_keep));
+    const auto found = lane.streams().find(each.stream);
+    if (found == lane.streams().end()) continue;
+    const StreamLane& records = found->second;
+    const YieldEnds ends = yield_ends(each, lane, records, now);
+    const std::uint64_t first_to_keep =
+        std::max(end_through(spans_before(records, ends.expired), order.expired_through),
+                 end_through(spans_before(records, ends.sent), order.sent_through));
+    core.lanes().streams().trim_to(lane, each.stream, first_to_keep);
   }
   std::vector<Bytes> ended;
   for (const Bytes& id : order.sessions) {
     const Client* const client = lane.find_client(id);
     if (client != nullptr && is_absent_subscriber(core, id, *client) &&
-        client->row.changed_at + forgotten_after.count() < now &&
-        core.lanes().context().decides(lane.lane()) && core.lanes().end_session(id, 0))
+        client->row.changed_at + forgotten_after.count() < now && core.lanes().end_session(id, 0))
       ended.push_back(id);
   }
   return ended;

@@ -3,6 +3,7 @@
 // What narud's housekeeper and RocksDB do for every machine: retention, scrubs, and dropping the
 // journal entries that nobody needs.
 #include "broker/session/publish/publisher.hpp"
+#include "broker/shard/retention/lane_yield.hpp"
 #include "broker/shard/retention/stream_keeper.hpp"
 #include "test/sim/fleet/model_scrubber.hpp"
 #include "test/sim/fleet/parts.hpp"
@@ -20,8 +21,10 @@ struct NodeChores {
         scrubber(server, rng) {
     for (const broker::StreamConfig& each : server.streams) {
       retentions.push_back({each.name, each.retention, each.retention_bytes});
-      if (server.world.has("waits-for-sink") && !server.is_edge && each.name == telemetry_stream)
-        retentions.back().sinks = {Bytes{sink_name}};
+      if (server.is_edge || each.name != telemetry_stream) continue;
+      retentions.back().waits_for_sinks = server.world.has("waits-for-sink");
+      retentions.back().follows_disk = server.world.has("short-disk");
+      if (server.world.has("sink")) retentions.back().sinks = {Bytes{sink_name}};
     }
   }
 
@@ -30,7 +33,7 @@ struct NodeChores {
   broker::StreamKeeper keeper;
   ModelScrubber scrubber;
   std::vector<broker::StreamRetention> retentions;
-  WallMillis drop_journal_at = 0;
+  WallMillis drop_journal_at = 0, give_way_at = 0;
 };
 
 class Housekeeping final : public Part {
@@ -79,11 +82,30 @@ class Housekeeping final : public Part {
     // the world come to rest.
     if (world_.has_skipped() || world_.now() - Seconds{2} > chores.host->answered_at())
       chores.keeper.tick(chores.retentions, node.clock_row(), node.store_time(world_.now()));
+    if (world_.has("short-disk") && world_.wall() >= chores.give_way_at) give_way(chores);
     const bool may_drop_journal = !is_any_resend_pending();
     chores.scrubber.tick(may_drop_journal);
     if (!may_drop_journal || world_.wall() < chores.drop_journal_at) return;
     chores.drop_journal_at = world_.wall() + rng_.below(day_ms);
     world_.count("journal entries dropped", node.drop_journal());
+  }
+
+  // Each shard acts as if its records had filled a disk. No session is large enough to be ended.
+  void give_way(NodeChores& chores) {
+    chores.give_way_at = world_.wall() + rng_.below(2 * day_ms);
+    const auto work = [this, rules = broker::YieldRules{chores.retentions, UINT64_MAX}](
+                          broker::ShardCore& core) {
+      broker::DiskYield yield;
+      core.lanes().each_lane([&](broker::LaneState& lane) { add_yield(core, lane, rules, yield); });
+      const broker::GiveWay order = decide_give_way({0, yield.stream_bytes, yield.stream_bytes},
+                                                    yield, core.lanes().context().store_now, false);
+      if (order.expired_through != 0) world_.count("short disks that took expired records");
+      if (order.sent_through != 0) world_.count("short disks that took sent records");
+      core.lanes().each_lane(
+          [&](broker::LaneState& lane) { broker::give_way(core, lane, rules, order); });
+    };
+    for (std::size_t shard = 0; shard < chores.host->shards(); ++shard)
+      chores.host->post(shard, work);
   }
 
   // After a restart, a node recognizes a resent message by its journal entry. Without that entry it

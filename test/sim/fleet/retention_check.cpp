@@ -66,7 +66,9 @@ class RetentionCheck final : public Part {
     const bool has_limit = world_.chooses("size-limit", 0.5);
     const WallMillis longest = has_limit ? 20 * day_ms : rng_.chance(0.3) ? hour_ms : day_ms;
     const Millis age{10 * minute_ms + rng_.below(longest)};
-    const std::uint64_t bytes = has_limit ? 3'000 + rng_.below(25'000) : 0;
+    std::uint64_t bytes = has_limit ? 3'000 + rng_.below(25'000) : 0;
+    // A limit that is never reached tells the other checks that a record of any age can go.
+    if (has_limit && world_.chooses("short-disk", 0.4)) bytes = std::uint64_t{1} << 40;
     world_.trace("retention: ", age.count(), " ms, ", bytes, " bytes");
     for (Server* const server : world_.servers()) {
       const auto own =
@@ -167,7 +169,7 @@ class RetentionCheck final : public Part {
   // A trim leaves 90% of the limit, less one record. Each node of a cluster can keep at least an
   // equal part of the limit; see streams.md, "Retention".
   void check_size_deletion(const Sizes& sizes) {
-    if (sizes.deleted.empty()) return;
+    if (sizes.deleted.empty() || world_.has("short-disk")) return;  // See SinkCheck for that.
     const std::uint64_t limit = stream().retention_bytes;
     if (limit == 0) return world_.fail(sizes.deleted + " is deleted before its age");
     world_.count("deletions by size");

@@ -69,7 +69,7 @@ void SinkCheck::on_lost(const Server& server, std::uint64_t records) {
   losses_.insert(losses_.end(), records, world_.wall());
   const broker::StreamConfig& stream =
       *std::ranges::find(server.streams, telemetry_stream, &broker::StreamConfig::name);
-  if (!world_.has("waits-for-sink"))
+  if (!world_.has("waits-for-sink") || world_.has("short-disk"))
     age_limit_ = std::min(age_limit_, static_cast<WallMillis>(stream.retention.count()));
   if (stream.retention_bytes != 0 && (bytes_limit_ == 0 || stream.retention_bytes < bytes_limit_))
     bytes_limit_ = stream.retention_bytes;
