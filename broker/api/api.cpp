@@ -4,7 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/access/audit_log.hpp"
+#include "broker/services/audit/audit_log.hpp"
 #include "broker/api/call/request_caller.hpp"
 #include "broker/api/change_scope.hpp"
 #include "broker/api/clients/client_routes.hpp"

@@ -5,7 +5,7 @@
 // Edge. Lives on shard 0. Control must outlive the handler.
 #pragma once
 
-#include "broker/api/call/control.hpp"
+#include "broker/calls/control.hpp"
 #include "broker/api/route_table.hpp"
 #include "broker/net/http/http_message.hpp"
 

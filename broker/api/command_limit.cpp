@@ -4,9 +4,9 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/api.hpp"
-#include "broker/api/call/ask.hpp"
-#include "broker/api/call/command_request.hpp"
-#include "broker/api/commands/campaign.hpp"
+#include "broker/calls/ask.hpp"
+#include "broker/services/commands/command_request.hpp"
+#include "broker/services/campaigns/campaign.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/csv_table.hpp"
 

@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/api_schemas.hpp"
-#include "broker/api/call/control.hpp"
+#include "broker/calls/control.hpp"
 #include "broker/api/route_table.hpp"
 #include "broker/text/ascii_case.hpp"
 

@@ -8,7 +8,7 @@
 
 #include <span>
 
-#include "broker/api/call/lane_calls.hpp"
+#include "broker/calls/lane_calls.hpp"
 #include "broker/auth/role.hpp"
 
 namespace naru::broker {

@@ -6,8 +6,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/command_request.hpp"
-#include "broker/api/call/query_times.hpp"
+#include "broker/services/commands/command_request.hpp"
+#include "broker/calls/query_times.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 
 namespace naru::broker {

@@ -8,10 +8,10 @@
 
 #include <CLI/CLI.hpp>
 
-#include "broker/api/metrics/metrics.hpp"
+#include "broker/services/metrics/metrics.hpp"
 #include "broker/app/access/listener_check.hpp"
-#include "broker/app/node/config_check.hpp"
-#include "broker/app/node/migration_notices.hpp"
+#include "broker/app/reload/config_check.hpp"
+#include "broker/app/reload/migration_notices.hpp"
 #include "broker/app/restore_drill.hpp"
 #include "broker/app/written_files.hpp"
 #include "broker/config/api_config.hpp"

@@ -7,9 +7,9 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "broker/api/access/api_token.hpp"
-#include "broker/api/call/command_request.hpp"
-#include "broker/api/commands/campaign.hpp"
+#include "broker/services/tokens/api_token.hpp"
+#include "broker/services/commands/command_request.hpp"
+#include "broker/services/campaigns/campaign.hpp"
 #include "broker/api/streams/stream_cursor.hpp"
 #include "broker/api/topics/publish_request.hpp"
 #include "broker/net/http/query_warning.hpp"

@@ -6,7 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "broker/api/ca/provisioning_messages.hpp"
+#include "broker/services/provisioning/provisioning_messages.hpp"
 #include "broker/auth/device_authority.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/check.hpp"

@@ -6,8 +6,8 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "broker/api/call/command_request.hpp"
-#include "broker/api/commands/published_commands.hpp"
+#include "broker/services/commands/command_request.hpp"
+#include "broker/services/commands/published_commands.hpp"
 #include "broker/session/topics/sender_topics.hpp"
 #include "storage/base/check.hpp"
 

@@ -3,7 +3,7 @@
 
 #include <strings.h>
 
-#include "broker/api/access/logout_record.hpp"
+#include "broker/services/tokens/logout_record.hpp"
 #include "broker/net/aws/sigv4.hpp"
 #include "broker/text/digest.hpp"
 #include "broker/text/percent.hpp"

@@ -3,15 +3,15 @@
 // The routes of API tokens and logouts. They run on the node that leads the record set.
 #include <nlohmann/json.hpp>
 
-#include "broker/api/access/api_token.hpp"
-#include "broker/api/access/limited_token_feed.hpp"
-#include "broker/api/access/logout_record.hpp"
+#include "broker/services/tokens/api_token.hpp"
+#include "broker/services/tokens/limited_token_feed.hpp"
+#include "broker/services/tokens/logout_record.hpp"
 #include "broker/api/access/token_routes.hpp"
-#include "broker/api/call/control.hpp"
-#include "broker/api/commands/campaign_runner.hpp"
+#include "broker/calls/control.hpp"
+#include "broker/services/campaigns/campaign_runner.hpp"
 #include "broker/api/commands/sent_commands.hpp"
-#include "broker/api/records/record_calls.hpp"
-#include "broker/api/records/record_mirror.hpp"
+#include "broker/records/record_calls.hpp"
+#include "broker/records/record_mirror.hpp"
 #include "broker/text/digest.hpp"
 
 namespace naru::broker {

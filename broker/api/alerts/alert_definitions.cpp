@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/alerts/alert_routes.hpp"
-#include "broker/api/call/ask.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/config/alert_catalog.hpp"
 #include "broker/rules/zone/zone.hpp"
 #include "broker/text/parse_number.hpp"

@@ -6,8 +6,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/ask.hpp"
-#include "broker/api/call/page_budget.hpp"
+#include "broker/calls/ask.hpp"
+#include "broker/calls/page_budget.hpp"
 #include "broker/api/streams/stream_reading.hpp"
 #include "broker/fleet/alert/alert_trial.hpp"
 #include "broker/fleet/history/sample_reader.hpp"

@@ -6,8 +6,8 @@
 // samples and 10 seconds.
 #pragma once
 
-#include "broker/api/call/call.hpp"
-#include "broker/api/call/query_times.hpp"
+#include "broker/calls/call.hpp"
+#include "broker/calls/query_times.hpp"
 #include "broker/rules/rule_snapshot.hpp"
 
 namespace naru::broker {

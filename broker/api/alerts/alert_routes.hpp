@@ -1,7 +1,7 @@
 // broker/api/alerts/alert_routes.hpp
 #pragma once
 
-#include "broker/api/call/call.hpp"
+#include "broker/calls/call.hpp"
 #include "storage/base/format_version.hpp"
 
 namespace naru::broker {

@@ -8,8 +8,8 @@
 
 #include "broker/api/alerts/alert_replay.hpp"
 #include "broker/api/alerts/alert_routes.hpp"
-#include "broker/api/call/ask.hpp"
-#include "broker/api/call/lane_calls.hpp"
+#include "broker/calls/ask.hpp"
+#include "broker/calls/lane_calls.hpp"
 #include "broker/config/alert_catalog.hpp"
 #include "broker/config/definitions.hpp"
 #include "broker/fleet/history/sample_reader.hpp"

@@ -5,8 +5,8 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/alerts/alert_routes.hpp"
-#include "broker/api/call/ask.hpp"
-#include "broker/api/call/lane_calls.hpp"
+#include "broker/calls/ask.hpp"
+#include "broker/calls/lane_calls.hpp"
 #include "broker/api/records/record_routes.hpp"
 #include "broker/rules/zone/packed_zone.hpp"
 #include "broker/session/leader/record_set.hpp"

@@ -9,7 +9,7 @@
 
 #include <map>
 
-#include "broker/api/call/call.hpp"
+#include "broker/calls/call.hpp"
 
 namespace naru::broker {
 

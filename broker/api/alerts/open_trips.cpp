@@ -5,7 +5,7 @@
 
 #include "broker/api/alerts/alert_routes.hpp"
 #include "broker/api/alerts/open_page.hpp"
-#include "broker/api/call/ask.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/fleet/alert/open_trip.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/shard/shard_core.hpp"

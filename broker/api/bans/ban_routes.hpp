@@ -4,7 +4,7 @@
 // every reachable node has applied it.
 #pragma once
 
-#include "broker/api/call/call.hpp"
+#include "broker/calls/call.hpp"
 
 namespace naru::broker {
 

@@ -4,11 +4,11 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/bans/ban_routes.hpp"
-#include "broker/api/call/all_nodes.hpp"
-#include "broker/api/call/ask.hpp"
-#include "broker/api/call/control.hpp"
-#include "broker/api/records/record_calls.hpp"
-#include "broker/api/records/record_mirror.hpp"
+#include "broker/calls/all_nodes.hpp"
+#include "broker/calls/ask.hpp"
+#include "broker/calls/control.hpp"
+#include "broker/records/record_calls.hpp"
+#include "broker/records/record_mirror.hpp"
 #include "broker/auth/ban_list.hpp"
 #include "broker/net/http/json_fields.hpp"
 #include "broker/session/front/front.hpp"

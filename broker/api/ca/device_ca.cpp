@@ -4,13 +4,13 @@
 // that leads the record set.
 #include <nlohmann/json.hpp>
 
-#include "broker/api/ca/ca_records.hpp"
+#include "broker/services/provisioning/ca_records.hpp"
 #include "broker/api/ca/ca_routes.hpp"
-#include "broker/api/call/ask.hpp"
-#include "broker/api/call/control.hpp"
-#include "broker/api/call/lane_calls.hpp"
+#include "broker/calls/ask.hpp"
+#include "broker/calls/control.hpp"
+#include "broker/calls/lane_calls.hpp"
 #include "broker/api/devices/device_routes.hpp"
-#include "broker/api/records/record_calls.hpp"
+#include "broker/records/record_calls.hpp"
 #include "broker/net/http/json_fields.hpp"
 #include "broker/session/command/command_grant.hpp"
 #include "broker/session/context/device_names.hpp"

@@ -5,7 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/page_budget.hpp"
+#include "broker/calls/page_budget.hpp"
 
 namespace naru::broker {
 

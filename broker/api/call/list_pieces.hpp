@@ -9,8 +9,8 @@
 // Coroutines on shard 0. Bounded by one piece for each response.
 #pragma once
 
-#include "broker/api/call/call.hpp"
-#include "broker/api/call/page_budget.hpp"
+#include "broker/calls/call.hpp"
+#include "broker/calls/page_budget.hpp"
 
 namespace naru::broker {
 

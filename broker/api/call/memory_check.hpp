@@ -5,8 +5,8 @@
 // Used on shard 0.
 #pragma once
 
-#include "broker/api/call/call.hpp"
-#include "broker/api/call/control.hpp"
+#include "broker/calls/call.hpp"
+#include "broker/calls/control.hpp"
 
 namespace naru::broker {
 

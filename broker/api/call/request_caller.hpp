@@ -6,7 +6,7 @@
 // No IO. Any thread.
 #pragma once
 
-#include "broker/api/call/call.hpp"
+#include "broker/calls/call.hpp"
 #include "broker/session/command/command_sender.hpp"
 
 namespace naru::broker {

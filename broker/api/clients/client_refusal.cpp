@@ -3,8 +3,8 @@
 // Finds the last refused connection of a client id, on whichever node it was refused.
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/all_nodes.hpp"
-#include "broker/api/call/ask.hpp"
+#include "broker/calls/all_nodes.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/api/clients/client_routes.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/shard/shard_core.hpp"

@@ -7,8 +7,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/all_nodes.hpp"
-#include "broker/api/call/ask.hpp"
+#include "broker/calls/all_nodes.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/api/clients/client_routes.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/shard/shard_core.hpp"

@@ -1,11 +1,11 @@
 #include "broker/api/clients/client_walk.hpp"
-#include "broker/api/call/page_budget.hpp"
+#include "broker/calls/page_budget.hpp"
 
 #include <algorithm>
 #include <optional>
 #include <set>
 
-#include "broker/api/streams/lane_tally.hpp"
+#include "broker/services/streams/lane_tally.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "broker/shard/shard_core.hpp"

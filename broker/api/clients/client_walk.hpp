@@ -14,7 +14,7 @@
 #include <functional>
 #include <optional>
 
-#include "broker/api/call/ask.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/api/clients/client_facts.hpp"
 
 namespace naru::broker {

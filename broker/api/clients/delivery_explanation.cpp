@@ -3,8 +3,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/all_nodes.hpp"
-#include "broker/api/call/ask.hpp"
+#include "broker/calls/all_nodes.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/command_obstacle.hpp"
 #include "broker/session/front/connection_values.hpp"

@@ -5,7 +5,7 @@
 // A coroutine on shard 0.
 #pragma once
 
-#include "broker/api/call/call.hpp"
+#include "broker/calls/call.hpp"
 #include "broker/api/clients/client_facts.hpp"
 
 namespace naru::broker {

@@ -6,7 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/ask.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/api/clients/client_routes.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "broker/shard/shard_core.hpp"

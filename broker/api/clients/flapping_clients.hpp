@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/api/call/control.hpp"
+#include "broker/calls/control.hpp"
 #include "broker/session/leader/reconnect_tracker.hpp"
 
 namespace naru::broker {

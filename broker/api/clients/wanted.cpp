@@ -4,8 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/control.hpp"
-#include "broker/api/call/page_budget.hpp"
+#include "broker/calls/control.hpp"
+#include "broker/calls/page_budget.hpp"
 #include "broker/api/clients/client_routes.hpp"
 
 namespace naru::broker {

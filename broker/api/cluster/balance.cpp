@@ -6,9 +6,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/control.hpp"
-#include "broker/api/call/disconnect_pace.hpp"
-#include "broker/api/call/replication_facts.hpp"
+#include "broker/calls/control.hpp"
+#include "broker/calls/disconnect_pace.hpp"
+#include "broker/calls/replication_facts.hpp"
 #include "broker/api/cluster/balance_plan.hpp"
 #include "broker/api/cluster/balance_step.hpp"
 #include "broker/api/cluster/cluster_routes.hpp"

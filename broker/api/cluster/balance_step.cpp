@@ -3,8 +3,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/all_nodes.hpp"
-#include "broker/api/call/ask.hpp"
+#include "broker/calls/all_nodes.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/shard/shard_core.hpp"
 

@@ -5,8 +5,8 @@
 // Coroutines on shard 0.
 #pragma once
 
-#include "broker/api/call/call.hpp"
-#include "broker/api/call/member_facts.hpp"
+#include "broker/calls/call.hpp"
+#include "broker/calls/member_facts.hpp"
 #include "broker/session/front/client_moves.hpp"
 
 namespace naru::broker {

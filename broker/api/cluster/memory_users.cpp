@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <map>
 
-#include "broker/api/streams/lane_tally.hpp"
+#include "broker/services/streams/lane_tally.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/format_size.hpp"

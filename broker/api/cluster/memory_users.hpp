@@ -6,7 +6,7 @@
 // A coroutine on shard 0. It visits every device, client and retained topic, so it runs only then.
 #pragma once
 
-#include "broker/api/call/control.hpp"
+#include "broker/calls/control.hpp"
 
 namespace naru::broker {
 

@@ -7,7 +7,7 @@
 
 #include <vector>
 
-#include "broker/api/call/member_facts.hpp"
+#include "broker/calls/member_facts.hpp"
 #include "broker/net/http/json_text.hpp"
 
 namespace naru::broker {

@@ -5,9 +5,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/all_nodes.hpp"
-#include "broker/api/call/control.hpp"
-#include "broker/api/call/replication_facts.hpp"
+#include "broker/calls/all_nodes.hpp"
+#include "broker/calls/control.hpp"
+#include "broker/calls/replication_facts.hpp"
 #include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/net/http/json_text.hpp"
 #include "broker/session/leader/record_set.hpp"

@@ -2,9 +2,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/control.hpp"
+#include "broker/calls/control.hpp"
 #include "broker/api/cluster/cluster_routes.hpp"
-#include "broker/api/streams/disk_users.hpp"
+#include "broker/services/streams/disk_users.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {

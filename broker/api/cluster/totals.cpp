@@ -6,7 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/lane_calls.hpp"
+#include "broker/calls/lane_calls.hpp"
 #include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/net/http/json_text.hpp"
 

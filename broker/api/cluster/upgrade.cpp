@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/all_nodes.hpp"
-#include "broker/api/call/control.hpp"
-#include "broker/api/call/lane_control.hpp"
-#include "broker/api/call/member_facts.hpp"
+#include "broker/calls/all_nodes.hpp"
+#include "broker/calls/control.hpp"
+#include "broker/calls/lane_control.hpp"
+#include "broker/calls/member_facts.hpp"
 #include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/net/http/json_text.hpp"
 #include "cluster/lanes/directory.hpp"

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/api/call/member_facts.hpp"
+#include "broker/calls/member_facts.hpp"
 #include "broker/net/http/http_message.hpp"
 #include "storage/base/result.hpp"
 

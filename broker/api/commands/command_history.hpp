@@ -6,7 +6,7 @@
 // every command of the device.
 #pragma once
 
-#include "broker/api/call/page_budget.hpp"
+#include "broker/calls/page_budget.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/net/http/target.hpp"
 #include "broker/session/command/command_sender.hpp"

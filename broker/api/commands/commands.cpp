@@ -2,14 +2,14 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/ask.hpp"
-#include "broker/api/call/command_request.hpp"
+#include "broker/calls/ask.hpp"
+#include "broker/services/commands/command_request.hpp"
 #include "broker/api/call/list_pieces.hpp"
 #include "broker/api/call/request_caller.hpp"
 #include "broker/api/commands/command_history.hpp"
 #include "broker/api/commands/command_routes.hpp"
-#include "broker/api/commands/published_commands.hpp"
-#include "broker/api/commands/queued_reason.hpp"
+#include "broker/services/commands/published_commands.hpp"
+#include "broker/services/commands/queued_reason.hpp"
 #include "broker/session/leader/command_quota.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "broker/shard/shard_core.hpp"

@@ -5,12 +5,12 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/all_nodes.hpp"
-#include "broker/api/call/ask.hpp"
-#include "broker/api/call/lane_calls.hpp"
+#include "broker/calls/all_nodes.hpp"
+#include "broker/calls/ask.hpp"
+#include "broker/calls/lane_calls.hpp"
 #include "broker/api/call/list_page.hpp"
-#include "broker/api/call/query_times.hpp"
-#include "broker/api/commands/campaign_store.hpp"
+#include "broker/calls/query_times.hpp"
+#include "broker/services/campaigns/campaign_store.hpp"
 #include "broker/api/commands/command_routes.hpp"
 #include "broker/net/http/json_text.hpp"
 #include "broker/session/leader/lane_commands.hpp"

@@ -8,14 +8,14 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/control.hpp"
-#include "broker/api/commands/campaign_runner.hpp"
+#include "broker/calls/control.hpp"
+#include "broker/services/campaigns/campaign_runner.hpp"
 #include "broker/api/commands/command_routes.hpp"
-#include "broker/api/commands/rollout_calls.hpp"
-#include "broker/api/commands/rollout_request.hpp"
-#include "broker/api/devices/device_filter.hpp"
-#include "broker/api/records/firmware_catalogue.hpp"
-#include "broker/api/records/record_mirror.hpp"
+#include "broker/services/campaigns/rollout_calls.hpp"
+#include "broker/services/campaigns/rollout_request.hpp"
+#include "broker/services/devices/device_filter.hpp"
+#include "broker/services/firmware/firmware_catalogue.hpp"
+#include "broker/records/record_mirror.hpp"
 
 namespace naru::broker {
 namespace {

@@ -3,7 +3,7 @@
 // What the routes of campaigns and those of rollouts need of each other. Used on shard 0.
 #pragma once
 
-#include "broker/api/commands/campaign.hpp"
+#include "broker/services/campaigns/campaign.hpp"
 
 namespace naru::broker {
 

@@ -8,7 +8,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/commands/campaign_runner.hpp"
+#include "broker/services/campaigns/campaign_runner.hpp"
 #include "broker/api/commands/command_routes.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "storage/base/base64.hpp"

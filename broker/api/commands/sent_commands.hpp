@@ -6,8 +6,8 @@
 // A coroutine on shard 0 of the node that leads the record set.
 #pragma once
 
-#include "broker/api/call/call.hpp"
-#include "broker/api/commands/sender_calls.hpp"
+#include "broker/calls/call.hpp"
+#include "broker/services/commands/sender_calls.hpp"
 
 namespace naru::broker {
 

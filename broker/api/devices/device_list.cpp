@@ -6,11 +6,11 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/ask.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/api/call/list_page.hpp"
-#include "broker/api/call/page_budget.hpp"
-#include "broker/api/devices/position_list.hpp"
-#include "broker/api/devices/tag_calls.hpp"
+#include "broker/calls/page_budget.hpp"
+#include "broker/services/devices/position_list.hpp"
+#include "broker/services/devices/tag_calls.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/fleet/mapping/mapping.hpp"
 #include "broker/session/front/front.hpp"

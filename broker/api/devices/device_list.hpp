@@ -10,8 +10,8 @@
 // devices, and can be short or empty although it has a `next`.
 #pragma once
 
-#include "broker/api/call/call.hpp"
-#include "broker/api/devices/device_filter.hpp"
+#include "broker/calls/call.hpp"
+#include "broker/services/devices/device_filter.hpp"
 #include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {

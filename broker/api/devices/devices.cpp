@@ -3,12 +3,12 @@
 // /v1/devices: presence, and each device's state.
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/ask.hpp"
-#include "broker/api/call/command_request.hpp"
+#include "broker/calls/ask.hpp"
+#include "broker/services/commands/command_request.hpp"
 #include "broker/api/call/list_pieces.hpp"
 #include "broker/api/devices/device_list.hpp"
 #include "broker/api/devices/device_routes.hpp"
-#include "broker/api/devices/position_list.hpp"
+#include "broker/services/devices/position_list.hpp"
 #include "broker/api/devices/unknown_names.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
 

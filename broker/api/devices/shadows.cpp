@@ -3,8 +3,8 @@
 // The routes of AWS IoT device shadows. Requests and responses are the documents of AWS.
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/ask.hpp"
-#include "broker/api/call/command_request.hpp"
+#include "broker/calls/ask.hpp"
+#include "broker/services/commands/command_request.hpp"
 #include "broker/api/devices/device_routes.hpp"
 #include "broker/fleet/aws_iot/lane_shadows.hpp"
 #include "broker/shard/shard_core.hpp"

@@ -3,12 +3,12 @@
 // The routes of device tags.
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/ask.hpp"
-#include "broker/api/call/command_request.hpp"
+#include "broker/calls/ask.hpp"
+#include "broker/services/commands/command_request.hpp"
 #include "broker/api/call/memory_check.hpp"
 #include "broker/api/devices/device_routes.hpp"
-#include "broker/api/devices/tag_calls.hpp"
-#include "broker/api/devices/tag_input.hpp"
+#include "broker/services/devices/tag_calls.hpp"
+#include "broker/services/devices/tag_input.hpp"
 #include "broker/net/http/json_fields.hpp"
 #include "broker/shard/shard_core.hpp"
 

@@ -5,7 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/fleet_calls.hpp"
+#include "broker/calls/fleet_calls.hpp"
 #include "broker/fleet/device/device_state.hpp"
 #include "broker/fleet/device/path_text.hpp"
 #include "broker/fleet/device/state_expression.hpp"

@@ -11,7 +11,7 @@
 
 #include <set>
 
-#include "broker/api/call/call.hpp"
+#include "broker/calls/call.hpp"
 #include "broker/rules/expression.hpp"
 
 namespace naru::broker {

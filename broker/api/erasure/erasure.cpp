@@ -5,9 +5,9 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "broker/api/call/ask.hpp"
-#include "broker/api/call/lane_calls.hpp"
-#include "broker/api/call/query_times.hpp"
+#include "broker/calls/ask.hpp"
+#include "broker/calls/lane_calls.hpp"
+#include "broker/calls/query_times.hpp"
 #include "broker/api/erasure/erasure_calls.hpp"
 #include "broker/api/erasure/erasure_json.hpp"
 #include "broker/api/erasure/erasure_routes.hpp"

@@ -3,7 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/lane_calls.hpp"
+#include "broker/calls/lane_calls.hpp"
 #include "broker/api/erasure/erasure_routes.hpp"
 #include "broker/fleet/erasure/device_erasure.hpp"
 #include "broker/fleet/erasure/message_erasure.hpp"

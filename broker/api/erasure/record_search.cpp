@@ -1,7 +1,7 @@
 // broker/api/erasure/record_search.cpp
 #include "broker/api/erasure/record_search.hpp"
 
-#include "broker/api/call/ask.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/api/streams/stream_start.hpp"
 #include "broker/config/builtin_streams.hpp"
 #include "broker/fleet/erasure/erasure_matcher.hpp"

@@ -12,7 +12,7 @@
 #include <map>
 #include <set>
 
-#include "broker/api/call/control.hpp"
+#include "broker/calls/control.hpp"
 #include "broker/fleet/erasure/message_erasure.hpp"
 
 namespace naru::broker {

@@ -4,13 +4,13 @@
 // adds the record, and deletes the bytes that no record names any more.
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/lane_calls.hpp"
-#include "broker/api/commands/campaign_store.hpp"
-#include "broker/api/commands/rollout_request.hpp"
-#include "broker/api/firmware/firmware_files.hpp"
+#include "broker/calls/lane_calls.hpp"
+#include "broker/services/campaigns/campaign_store.hpp"
+#include "broker/services/campaigns/rollout_request.hpp"
+#include "broker/services/firmware/firmware_files.hpp"
 #include "broker/api/firmware/firmware_routes.hpp"
-#include "broker/api/records/record_calls.hpp"
-#include "broker/api/records/record_mirror.hpp"
+#include "broker/records/record_calls.hpp"
+#include "broker/records/record_mirror.hpp"
 
 namespace naru::broker {
 namespace {

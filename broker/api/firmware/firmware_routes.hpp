@@ -3,7 +3,7 @@
 // The routes of the firmware catalogue, and the check of a download. Coroutines on shard 0.
 #pragma once
 
-#include "broker/api/call/call.hpp"
+#include "broker/calls/call.hpp"
 #include "broker/firmware/download_server.hpp"
 
 namespace naru::broker {

@@ -3,7 +3,7 @@
 // GET /v1/firmware-versions counts the devices by the value of one reported field.
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/fleet_calls.hpp"
+#include "broker/calls/fleet_calls.hpp"
 #include "broker/api/firmware/firmware_routes.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/fleet/firmware/firmware_messages.hpp"

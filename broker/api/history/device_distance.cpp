@@ -3,7 +3,7 @@
 // /v1/devices/DEVICE/distance: reads a device's samples for a DistanceJob, and runs that on the
 // reader thread in short steps. If the distance stays open, and the search may have missed a late
 // report, it is repeated through all later records.
-#include "broker/api/call/ask.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/api/history/history_routes.hpp"
 #include "broker/api/history/sample_search.hpp"
 #include "broker/fleet/alert/watch_rows.hpp"

@@ -1,7 +1,7 @@
 // broker/api/history/device_history.cpp
 //
 // /v1/devices/DEVICE/history, track, events and trips: what the streams hold about one device.
-#include "broker/api/call/ask.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/api/history/history_routes.hpp"
 #include "broker/api/history/sample_search.hpp"
 #include "broker/fleet/alert/open_trip.hpp"

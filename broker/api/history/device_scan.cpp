@@ -1,7 +1,7 @@
 // broker/api/history/device_scan.cpp
 #include "broker/api/history/device_scan.hpp"
 
-#include "broker/api/call/ask.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/net/http/request_clock.hpp"
 #include "broker/rules/stream_note.hpp"
 #include "broker/shard/shard_core.hpp"

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <set>
 
-#include "broker/api/call/ask.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/fleet/history/sample_backlog_watch.hpp"
 #include "broker/mqtt/age_claim.hpp"
 #include "broker/mqtt/topics.hpp"

@@ -5,10 +5,10 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/access/logout_record.hpp"
+#include "broker/services/tokens/logout_record.hpp"
 #include "broker/api/access/token_routes.hpp"
-#include "broker/api/call/lane_calls.hpp"
-#include "broker/api/records/record_calls.hpp"
+#include "broker/calls/lane_calls.hpp"
+#include "broker/records/record_calls.hpp"
 #include "broker/net/http/reply.hpp"
 #include "broker/text/digest.hpp"
 #include "storage/base/base64.hpp"

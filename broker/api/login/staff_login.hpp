@@ -16,7 +16,7 @@
 #pragma once
 
 #include "broker/api/access/authenticator.hpp"
-#include "broker/api/call/control.hpp"
+#include "broker/calls/control.hpp"
 #include "broker/auth/openid.hpp"
 #include "broker/config/login_config.hpp"
 #include "broker/net/http/json_fields.hpp"

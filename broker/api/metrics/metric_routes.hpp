@@ -1,7 +1,7 @@
 // broker/api/metrics/metric_routes.hpp
 #pragma once
 
-#include "broker/api/call/call.hpp"
+#include "broker/calls/call.hpp"
 
 namespace naru::broker {
 

@@ -4,9 +4,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/metrics/metric_history.hpp"
+#include "broker/services/metrics/metric_history.hpp"
 #include "broker/api/metrics/metric_routes.hpp"
-#include "broker/api/metrics/scrape.hpp"
+#include "broker/services/metrics/scrape.hpp"
 
 namespace naru::broker {
 

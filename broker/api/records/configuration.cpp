@@ -2,8 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/ask.hpp"
-#include "broker/api/call/control.hpp"
+#include "broker/calls/ask.hpp"
+#include "broker/calls/control.hpp"
 #include "broker/api/records/record_routes.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/default_expiry.hpp"

@@ -5,7 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/ask.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/api/devices/unknown_names.hpp"
 #include "broker/config/alert_catalog.hpp"
 #include "broker/config/definition_doubts.hpp"

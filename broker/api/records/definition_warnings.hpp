@@ -4,7 +4,7 @@
 // would say about it, and the names in its conditions that no device has.
 #pragma once
 
-#include "broker/api/call/call.hpp"
+#include "broker/calls/call.hpp"
 
 namespace naru::broker {
 

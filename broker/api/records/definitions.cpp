@@ -8,10 +8,10 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/records/definition_warnings.hpp"
-#include "broker/api/records/record_calls.hpp"
-#include "broker/api/records/record_mirror.hpp"
+#include "broker/records/record_calls.hpp"
+#include "broker/records/record_mirror.hpp"
 #include "broker/api/records/record_routes.hpp"
-#include "broker/api/records/zone_json.hpp"
+#include "broker/records/zone_json.hpp"
 #include "broker/auth/password_hash.hpp"
 #include "broker/config/alert_catalog.hpp"
 #include "broker/config/definitions.hpp"

@@ -5,8 +5,8 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/memory_check.hpp"
-#include "broker/api/records/record_calls.hpp"
-#include "broker/api/records/record_mirror.hpp"
+#include "broker/records/record_calls.hpp"
+#include "broker/records/record_mirror.hpp"
 #include "broker/api/records/record_routes.hpp"
 #include "broker/mqtt/topics.hpp"
 

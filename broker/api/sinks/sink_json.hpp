@@ -7,7 +7,7 @@
 
 #include <vector>
 
-#include "broker/api/call/control.hpp"
+#include "broker/calls/control.hpp"
 #include "broker/net/http/json_text.hpp"
 #include "broker/sink/sink_facts.hpp"
 #include "storage/base/clock.hpp"

@@ -3,7 +3,7 @@
 // GET /v1/sink-options: the kinds, options, hosts and secret names for defining a sink.
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/control.hpp"
+#include "broker/calls/control.hpp"
 #include "broker/api/sinks/sink_routes.hpp"
 #include "broker/config/sink_definition.hpp"
 

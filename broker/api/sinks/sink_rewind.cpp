@@ -7,8 +7,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/ask.hpp"
-#include "broker/api/call/lane_calls.hpp"
+#include "broker/calls/ask.hpp"
+#include "broker/calls/lane_calls.hpp"
 #include "broker/api/sinks/resend_count.hpp"
 #include "broker/api/sinks/sink_routes.hpp"
 #include "broker/api/streams/rewind_point.hpp"

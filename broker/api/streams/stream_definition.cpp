@@ -5,9 +5,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/control.hpp"
-#include "broker/api/call/lane_calls.hpp"
-#include "broker/api/records/record_mirror.hpp"
+#include "broker/calls/control.hpp"
+#include "broker/calls/lane_calls.hpp"
+#include "broker/records/record_mirror.hpp"
 #include "broker/api/records/record_routes.hpp"
 #include "broker/api/streams/stream_routes.hpp"
 #include "broker/config/definitions.hpp"

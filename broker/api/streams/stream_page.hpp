@@ -15,7 +15,7 @@
 #include <optional>
 #include <vector>
 
-#include "broker/api/call/lane_calls.hpp"
+#include "broker/calls/lane_calls.hpp"
 #include "broker/api/streams/stream_cursor.hpp"
 #include "broker/net/http/json_text.hpp"
 #include "broker/stream/offset_gaps.hpp"

@@ -5,8 +5,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/ask.hpp"
-#include "broker/api/call/audit_message.hpp"
+#include "broker/calls/ask.hpp"
+#include "broker/services/audit/audit_message.hpp"
 #include "broker/api/streams/stream_routes.hpp"
 #include "broker/api/streams/stream_start.hpp"
 #include "broker/session/leader/lane_streams.hpp"

@@ -7,7 +7,7 @@
 // Bounded by: a page of each node at a time (stream_page.hpp).
 #pragma once
 
-#include "broker/api/call/lane_calls.hpp"
+#include "broker/calls/lane_calls.hpp"
 #include "broker/api/streams/stream_page.hpp"
 
 namespace naru::broker {

@@ -4,18 +4,18 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/ask.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/api/call/list_page.hpp"
 #include "broker/api/call/list_pieces.hpp"
 #include "broker/api/call/memory_check.hpp"
-#include "broker/api/call/query_times.hpp"
+#include "broker/calls/query_times.hpp"
 #include "broker/api/call/request_caller.hpp"
-#include "broker/api/records/record_calls.hpp"
-#include "broker/api/streams/lane_tally.hpp"
+#include "broker/records/record_calls.hpp"
+#include "broker/services/streams/lane_tally.hpp"
 #include "broker/api/streams/stream_events.hpp"
 #include "broker/api/streams/stream_reading.hpp"
 #include "broker/api/streams/stream_routes.hpp"
-#include "broker/api/streams/stream_totals.hpp"
+#include "broker/services/streams/stream_totals.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/leader/lane_streams.hpp"
 #include "broker/shard/shard_core.hpp"

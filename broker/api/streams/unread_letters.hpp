@@ -7,7 +7,7 @@
 // Coroutines on shard 0. Bounded by one piece of the list of consumers.
 #pragma once
 
-#include "broker/api/call/call.hpp"
+#include "broker/calls/call.hpp"
 #include "broker/sink/sink_facts.hpp"
 
 namespace naru::broker {

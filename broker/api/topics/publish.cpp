@@ -3,7 +3,7 @@
 // POST /v1/publish. It responds when an MQTT client would get its PUBACK.
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/control.hpp"
+#include "broker/calls/control.hpp"
 #include "broker/api/topics/publish_request.hpp"
 #include "broker/api/topics/topic_routes.hpp"
 #include "broker/session/context/topic_class.hpp"

@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "broker/api/ca/device_registry.hpp"
+#include "broker/services/provisioning/device_registry.hpp"
 #include "broker/auth/text_file.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/limits.hpp"

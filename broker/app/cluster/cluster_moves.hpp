@@ -16,7 +16,7 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
-#include "broker/api/call/lane_control.hpp"
+#include "broker/calls/lane_control.hpp"
 #include "broker/app/cluster/lane_carrier.hpp"
 #include "broker/peers/peer_hosts.hpp"
 #include "broker/session/state/recovery.hpp"

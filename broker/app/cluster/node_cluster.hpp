@@ -23,7 +23,7 @@
 #include <boost/asio/steady_timer.hpp>
 #include <csignal>
 
-#include "broker/api/call/member_facts.hpp"
+#include "broker/calls/member_facts.hpp"
 #include "broker/app/cluster/cluster_file.hpp"
 #include "broker/app/cluster/cluster_finder.hpp"
 #include "broker/app/cluster/cluster_host.hpp"

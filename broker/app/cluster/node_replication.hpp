@@ -16,8 +16,8 @@
 #include <mutex>
 #include <optional>
 
-#include "broker/api/call/disconnect_pace.hpp"
-#include "broker/api/call/lane_control.hpp"
+#include "broker/calls/disconnect_pace.hpp"
+#include "broker/calls/lane_control.hpp"
 #include "broker/app/cluster/lane_carrier.hpp"
 #include "broker/app/cluster/replication_events.hpp"
 #include "broker/app/cluster/transition_watch.hpp"

@@ -7,7 +7,7 @@
 #pragma once
 
 #include "broker/app/node/api_endpoint.hpp"
-#include "broker/app/node/cluster_membership.hpp"
+#include "broker/app/membership/cluster_membership.hpp"
 #include "broker/app/node/pulse.hpp"
 #include "broker/app/store/disk_watch.hpp"
 #include "broker/app/store/node_clock.hpp"

@@ -6,12 +6,12 @@
 #include <boost/asio/detached.hpp>
 
 #include "broker/api/clients/flapping_clients.hpp"
-#include "broker/api/streams/stream_bytes.hpp"
+#include "broker/services/streams/stream_bytes.hpp"
 #include "broker/api/streams/stream_routes.hpp"
 #include "broker/app/node/api_endpoint.hpp"
-#include "broker/app/node/damage_repair.hpp"
-#include "broker/app/node/early_trim.hpp"
-#include "broker/app/node/reloader.hpp"
+#include "broker/app/membership/damage_repair.hpp"
+#include "broker/app/watch/early_trim.hpp"
+#include "broker/app/reload/reloader.hpp"
 #include "broker/app/pipeline/left_event_streams.hpp"
 #include "broker/app/store/node_retention.hpp"
 #include "broker/app/store/scrubber.hpp"

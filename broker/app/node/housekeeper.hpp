@@ -12,12 +12,12 @@
 #include <mutex>
 #include <thread>
 
-#include "broker/api/call/control.hpp"
+#include "broker/calls/control.hpp"
 #include "broker/app/access/key_set_fetcher.hpp"
-#include "broker/app/node/cluster_membership.hpp"
-#include "broker/app/node/node_status.hpp"
-#include "broker/app/node/resource_watch.hpp"
-#include "broker/app/node/store_threads.hpp"
+#include "broker/app/membership/cluster_membership.hpp"
+#include "broker/app/status/node_status.hpp"
+#include "broker/app/watch/resource_watch.hpp"
+#include "broker/app/store/store_threads.hpp"
 #include "broker/app/pipeline/rule_book.hpp"
 #include "broker/app/store/journal_keeper.hpp"
 #include "broker/app/store/node_clock.hpp"

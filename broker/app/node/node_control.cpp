@@ -10,7 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/streams/stream_routes.hpp"
-#include "broker/app/node/cluster_backup.hpp"
+#include "broker/app/backup/cluster_backup.hpp"
 #include "broker/app/store/backup.hpp"
 #include "broker/app/store/backup_series.hpp"
 #include "storage/base/log.hpp"

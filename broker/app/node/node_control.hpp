@@ -8,10 +8,10 @@
 
 #include <deque>
 
-#include "broker/api/call/control.hpp"
-#include "broker/app/node/backup_source.hpp"
-#include "broker/app/node/node_status.hpp"
-#include "broker/app/node/reloader.hpp"
+#include "broker/calls/control.hpp"
+#include "broker/app/backup/backup_source.hpp"
+#include "broker/app/status/node_status.hpp"
+#include "broker/app/reload/reloader.hpp"
 
 namespace naru::broker {
 

@@ -12,8 +12,8 @@
 #include "broker/app/access/access_checks.hpp"
 #include "broker/app/access/connection_door.hpp"
 #include "broker/app/node/api_endpoint.hpp"
-#include "broker/app/node/cluster_membership.hpp"
-#include "broker/app/node/store_threads.hpp"
+#include "broker/app/membership/cluster_membership.hpp"
+#include "broker/app/store/store_threads.hpp"
 #include "broker/app/store/node_clock.hpp"
 
 namespace naru::broker {

@@ -6,7 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/command_request.hpp"
+#include "broker/services/commands/command_request.hpp"
 #include "broker/mqtt/bridge_path.hpp"
 #include "broker/session/publish/publisher.hpp"
 #include "broker/shard/shard_core.hpp"

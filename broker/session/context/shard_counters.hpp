@@ -1,7 +1,7 @@
 // broker/session/context/shard_counters.hpp
 //
 // ShardCounters are what the cores of one shard count; each has its metric in
-// broker/api/metrics/counters.cpp.
+// broker/services/metrics/counters.cpp.
 //
 // Sans-IO values. Lives on the shard. Owned by ShardCore; copied for whoever asks.
 #pragma once

@@ -5,7 +5,7 @@
 // is true any more.
 //
 // Sans-IO. Lives on shard 0; not thread-safe. Owned by ShardCore, by value.
-// Bounded by: the topics that broker/api/metrics/sys_topics.cpp knows.
+// Bounded by: the topics that broker/services/metrics/sys_topics.cpp knows.
 #pragma once
 
 #include "broker/mqtt/routing/retained_index.hpp"

@@ -10,7 +10,7 @@
 
 #include <catch2/catch.hpp>
 
-#include "broker/app/node/config_check.hpp"
+#include "broker/app/reload/config_check.hpp"
 
 namespace naru::broker::cluster_keys_test {
 namespace {

@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "broker/api/call/node_facts.hpp"
+#include "broker/calls/node_facts.hpp"
 
 namespace naru::test {
 

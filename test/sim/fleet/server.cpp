@@ -1,7 +1,7 @@
 // test/sim/fleet/server.cpp
 #include "test/sim/fleet/server.hpp"
 
-#include "broker/api/call/node_health.hpp"
+#include "broker/calls/node_health.hpp"
 #include "test/sim/fleet/world.hpp"
 
 namespace naru::test {

@@ -10,8 +10,8 @@
 #include <boost/asio/io_context.hpp>
 #include <map>
 
-#include "broker/api/call/control.hpp"
-#include "broker/api/commands/campaign_runner.hpp"
+#include "broker/calls/control.hpp"
+#include "broker/services/campaigns/campaign_runner.hpp"
 #include "broker/net/http/request_clock.hpp"
 #include "storage/base/rng.hpp"
 

@@ -6,7 +6,7 @@
 // One for each run of a node.
 #pragma once
 
-#include "broker/api/streams/stream_bytes.hpp"
+#include "broker/services/streams/stream_bytes.hpp"
 #include "broker/shard/retention/retention_host.hpp"
 #include "test/sim/fleet/world.hpp"
 

@@ -3,7 +3,7 @@
 
 #include <cstdio>
 
-#include "broker/api/call/call.hpp"
+#include "broker/calls/call.hpp"
 #include "storage/base/crc32c.hpp"
 #include "test/sim/fleet/simulate_fleet.hpp"
 

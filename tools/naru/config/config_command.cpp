@@ -4,7 +4,7 @@
 
 #include <CLI/CLI.hpp>
 
-#include "broker/app/node/config_check.hpp"
+#include "broker/app/reload/config_check.hpp"
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/control_client.hpp"

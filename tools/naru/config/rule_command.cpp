@@ -6,7 +6,7 @@
 
 #include <CLI/CLI.hpp>
 
-#include "broker/app/node/config_check.hpp"
+#include "broker/app/reload/config_check.hpp"
 #include "broker/config/config_file.hpp"
 #include "broker/text/pasted_bytes.hpp"
 #include "storage/base/clock.hpp"

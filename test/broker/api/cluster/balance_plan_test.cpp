@@ -11,8 +11,8 @@
 
 #include <catch2/catch.hpp>
 
-#include "broker/api/call/balance_lease.hpp"
-#include "broker/api/call/disconnect_pace.hpp"
+#include "broker/calls/balance_lease.hpp"
+#include "broker/calls/disconnect_pace.hpp"
 
 namespace naru::broker::balance_plan_test {
 namespace {

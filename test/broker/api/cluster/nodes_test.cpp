@@ -11,7 +11,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/api.hpp"
-#include "broker/api/call/control.hpp"
+#include "broker/calls/control.hpp"
 #include "broker/net/http/target.hpp"
 #include "cluster/lanes/lane_id.hpp"
 

@@ -5,8 +5,8 @@
 
 #include <catch2/catch.hpp>
 
-#include "broker/api/access/api_token.hpp"
-#include "broker/api/commands/campaign.hpp"
+#include "broker/services/tokens/api_token.hpp"
+#include "broker/services/campaigns/campaign.hpp"
 #include "broker/fleet/device/presence_row.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/fleet/mapping/mapped_row.hpp"

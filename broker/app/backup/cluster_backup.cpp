@@ -1,0 +1,260 @@
+// broker/app/backup/cluster_backup.cpp
+#include "broker/app/backup/cluster_backup.hpp"
+
+#include <algorithm>
+#include <fstream>
+#include <random>
+
+#include <nlohmann/json.hpp>
+
+#include "broker/net/http/reply.hpp"
+#include "storage/base/crc32c.hpp"
+#include "storage/base/log.hpp"
+#include "storage/kv/synced_file.hpp"
+
+namespace naru::broker {
+
+namespace {
+
+constexpr StoreMillis backup_keep_alive = 10'000;
+constexpr std::uint64_t backup_leader_seconds = 5;
+
+Error lanes_unavailable(std::ptrdiff_t count) {
+  return {Errc::unavailable,
+          "no backup was made, because " + std::to_string(count) +
+              " lanes are unavailable or being moved; see naru nodes, and try again"};
+}
+
+BackupPart parse_backup_part(MemberNumber member, const Bytes& answer) {
+  const Json body = Json::parse(answer);
+  return {{member, body.at("store_time").get<StoreMillis>(), body.at("taken_at").get<WallMillis>(),
+           body.at("lanes").get<std::vector<std::uint16_t>>()},
+          body.at("files").get<backup_files::StoredFiles>()};
+}
+
+Result<void> append_piece(const std::filesystem::path& path, BytesView piece, bool is_last) {
+  std::error_code ignored;
+  std::filesystem::create_directory(path.parent_path(), ignored);
+  std::ofstream out{path, std::ios::binary | std::ios::app};
+  out.write(piece.data(), static_cast<std::streamsize>(piece.size()));
+  out.close();
+  if (!out) return backup_files::fault(path, "cannot be written; check the free disk space");
+  if (!is_last) return {};
+  const auto synced = backup_files::sync_path(path);
+  return synced ? backup_files::sync_path(path.parent_path()) : synced;
+}
+
+}  // namespace
+
+ClusterBackup::ClusterBackup(Control& control, BackupSource& own, RunFileWork run)
+    : control_(control),
+      own_(own),
+      run_(std::move(run)),
+      id_(std::uint64_t{std::random_device{}()} + 1),
+      manifest_{control.format().version, NARU_VERSION, 0, {}} {
+  for (const MemberFacts& member : control.members()) {
+    if (member.state == "self") members_.insert(members_.begin(), member.number);
+    if (member.linked) members_.push_back(member.number);
+  }
+}
+
+awaitable<Result<Bytes>> ClusterBackup::send(MemberNumber member, const char* step, Json request) {
+  request["step"] = step;
+  request["id"] = id_;
+  std::optional<HttpResponse> response;
+  if (member == members_.front()) {
+    auto answering = own_.answer(std::move(request));
+    response = co_await std::move(answering);
+  } else {
+    HttpRequest passed;
+    passed.method = "POST";
+    passed.target = "/v1/internal/backup";
+    passed.body = dump(request);
+    auto passing = control_.pass_on(member, std::move(passed));
+    response = co_await std::move(passing);
+  }
+  if (response && response->status == 200) co_return std::move(response->body);
+  const Json refusal = parse_json(response ? response->body : "").value_or(Json::object());
+  co_return Error{Errc::unavailable, "no backup was made; " +
+                                         member_label(control_.members(), member) + ": " +
+                                         refusal.value("error", "it does not answer")};
+}
+
+// Goes on after an error, and returns the first.
+awaitable<Result<void>> ClusterBackup::send_to_all(const char* step) {
+  all_sent_at_ = control_.store_now();
+  Result<void> result;
+  for (const MemberNumber member : members_) {
+    auto sending = send(member, step, Json::object());
+    const Result<Bytes> sent = co_await std::move(sending);
+    if (!sent && result) result = sent.error();
+  }
+  co_return result;
+}
+
+awaitable<Result<std::vector<std::uint64_t>>> ClusterBackup::find_positions() {
+  std::vector<std::uint64_t> needed(cluster::lane_count);
+  const Patience patience{HttpRequest{}, control_.replication() ? backup_leader_seconds : 0};
+  do {
+    for (const MemberNumber member : members_) {
+      auto sending = send(member, "positions", Json::object());
+      const Result<Bytes> sent = co_await std::move(sending);
+      if (!sent) co_return sent.error();
+      const Json body = Json::parse(*sent);
+      manifest_.term = std::max(manifest_.term, body.at("term").get<std::uint32_t>());
+      for (LaneId lane = 0; lane < cluster::lane_count; ++lane)
+        needed[lane] = std::max(needed[lane], body.at("applied").at(lane).get<std::uint64_t>());
+    }
+    if (std::ranges::count(needed, 0u) == 0) co_return needed;
+  } while (!patience.over());
+  co_return lanes_unavailable(std::ranges::count(needed, 0u));
+}
+
+awaitable<Result<void>> ClusterBackup::take_checkpoints() {
+  auto pausing = send_to_all("pause");
+  const Result<void> paused = co_await std::move(pausing);
+  if (!paused) co_return paused;
+  auto finding = find_positions();
+  Result<std::vector<std::uint64_t>> needed = co_await std::move(finding);
+  if (!needed) co_return needed.error();
+  std::ptrdiff_t missing = cluster::lane_count;
+  for (auto member = members_.begin(); member != members_.end() && missing != 0; ++member) {
+    if (*member == faulty_) continue;
+    auto sending = send(*member, "checkpoint", Json{{"needed", *needed}});
+    const Result<Bytes> sent = co_await std::move(sending);
+    if (!sent) co_return blame(*member, sent.error());
+    BackupPart part = parse_backup_part(*member, *sent);
+    for (const std::uint16_t lane : part.lanes) needed->at(lane) = 0;
+    missing -= std::ssize(part.lanes);
+    if (!part.lanes.empty()) manifest_.parts.push_back(std::move(part));
+  }
+  if (missing != 0) co_return lanes_unavailable(missing);
+  auto resuming = send_to_all("resume");
+  co_return co_await std::move(resuming);
+}
+
+// A retained message is in no lane, and is acknowledged before every member has it.
+awaitable<Result<void>> ClusterBackup::take_retained() {
+  for (const MemberNumber member : members_) {
+    if (member == faulty_ || std::ranges::count(manifest_.parts, member, &BackupPart::node) != 0)
+      continue;
+    auto sending = send(member, "retained", Json::object());
+    const Result<Bytes> sent = co_await std::move(sending);
+    if (!sent) co_return blame(member, sent.error());
+    manifest_.parts.push_back(parse_backup_part(member, *sent));
+  }
+  co_return Result<void>{};
+}
+
+awaitable<Result<void>> ClusterBackup::fetch(const BackupPart* part,
+                                             backup_files::StoredFile* file) {
+  const std::filesystem::path path =
+      *partial_ / part->folder() / std::filesystem::path{file->name}.filename();
+  std::uint64_t offset = 0;
+  do {
+    if (control_.store_now() > all_sent_at_ + backup_keep_alive) {
+      auto keeping = send_to_all("wait");
+      const Result<void> kept = co_await std::move(keeping);
+      static_cast<void>(kept);  // It matters only if that member is read later.
+    }
+    Result<Bytes> piece = Bytes{};
+    if (file->bytes != 0) {
+      auto sending = send(part->node, "read", Json{{"file", file->name}, {"offset", offset}});
+      piece = co_await std::move(sending);
+    }
+    if (!piece) co_return piece.error();
+    offset += piece->size();
+    file->crc32c = crc32c(*piece, file->crc32c.value_or(0));
+    auto appending = run_([path, bytes = std::move(*piece), is_last = offset >= file->bytes] {
+      return append_piece(path, bytes, is_last);
+    });
+    const Result<void> appended = co_await std::move(appending);
+    if (!appended) co_return appended;
+  } while (offset < file->bytes);
+  co_return Result<void>{};
+}
+
+awaitable<Result<void>> ClusterBackup::write(std::string directory) {
+  auto taking = take_checkpoints();
+  const Result<void> taken = co_await std::move(taking);
+  if (!taken) co_return taken;
+  auto completing = take_retained();
+  const Result<void> completed = co_await std::move(completing);
+  if (!completed) co_return completed;
+  for (BackupPart& part : manifest_.parts) {
+    for (backup_files::StoredFile& file : part.files) {
+      auto fetching = fetch(&part, &file);
+      const Result<void> fetched = co_await std::move(fetching);
+      if (!fetched) co_return fetched;
+    }
+  }
+  for (const BackupPart& part : manifest_.parts) {
+    auto verifying =
+        run_([path = *partial_ / part.folder()] { return backup_files::verify_copy(path); });
+    const Result<void> verified = co_await std::move(verifying);
+    if (verified || verified.error().code == Errc::newer) continue;  // Its own build reads it.
+    auto reporting = send(part.node, "verify", Json::object());
+    const Result<Bytes> reported = co_await std::move(reporting);
+    static_cast<void>(reported);  // The member's own pass finds the damage later.
+    const Bytes text = "no backup was made; " + member_label(control_.members(), part.node) + ": " +
+                       verified.error().text;
+    co_return blame(part.node, {Errc::io, text});
+  }
+  auto finishing =
+      run_([partial = partial_, whole = std::move(directory), text = manifest_.text()] {
+        const auto written = storage::write_synced_file(*partial / cluster_manifest_name, text);
+        return written ? backup_files::rename_synced(*partial, whole) : written;
+      });
+  co_return co_await std::move(finishing);
+}
+
+awaitable<Result<BackupTold>> ClusterBackup::take(std::string directory) {
+  if (members_.empty())
+    co_return Error{Errc::busy, "this node is not in a cluster; use naru store backup"};
+  auto trying = attempt(directory);
+  Result<BackupTold> taken = co_await std::move(trying);
+  // With three members, two have each acknowledged retained message. So one can be left out.
+  const bool has_spare = control_.replication() && members_.size() >= 3 &&
+                         members_.size() == control_.members().size();
+  if (taken || faulty_ == 0 || !has_spare) co_return taken;
+  log(Severity::warning, "backup_skips_member",
+      {{"number", faulty_}, {"reason", taken.error().text}});
+  ++id_;
+  manifest_.parts.clear();
+  auto repeating = attempt(std::move(directory));
+  co_return co_await std::move(repeating);
+}
+
+Error ClusterBackup::blame(MemberNumber member, Error error) {
+  faulty_ = member;
+  return error;
+}
+
+awaitable<Result<BackupTold>> ClusterBackup::attempt(std::string directory) {
+  auto beginning = run_([partial = partial_, directory]() -> Result<void> {
+    const auto made = backup_files::begin_backup(directory);
+    if (!made) return made.error();
+    *partial = *made;
+    return {};
+  });
+  Result<void> step = co_await std::move(beginning);
+  if (!step) co_return step.error();
+  auto writing = write(directory);
+  step = co_await std::move(writing);
+  auto ending = send_to_all("end");
+  const Result<void> ended = co_await std::move(ending);
+  static_cast<void>(ended);  // A member that has missed it ends by itself.
+  if (step) {
+    const BackupFacts facts = manifest_.facts(directory);
+    co_return BackupTold{std::move(directory), facts.taken_at, facts.files, facts.bytes};
+  }
+  auto removing = run_([partial = partial_, step] {
+    std::error_code ignored;
+    std::filesystem::remove_all(*partial, ignored);
+    return step;
+  });
+  step = co_await std::move(removing);
+  co_return step.error();
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,102 @@
+// broker/services/bans/ban_keeper.cpp
+#include "broker/services/bans/ban_keeper.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include "broker/api/bans/ban_routes.hpp"
+#include "broker/calls/lane_calls.hpp"
+#include "broker/records/record_calls.hpp"
+#include "broker/records/record_mirror.hpp"
+#include "broker/session/leader/lane_parts.hpp"
+#include "broker/shard/shard_core.hpp"
+#include "storage/base/log.hpp"
+
+namespace naru::broker {
+namespace {
+
+// Each new ban makes every node scan its connections.
+constexpr std::size_t flapping_bans_per_round = 20;
+constexpr std::size_t expired_bans_per_round = 200;
+constexpr std::uint64_t flapping_ban_wait_s = 10;
+// The tracker lists a client for longer, but one that has settled must not be disconnected.
+constexpr WallMillis flapping_settled_after = 30'000;
+
+Ban ban_of_flapping(const FlappingClient& client, WallMillis now, Millis duration) {
+  return {{BanTarget::Kind::client, client.client_id},
+          "flapping: " + std::to_string(client.connects) + " connects",
+          now,
+          now + static_cast<WallMillis>(duration.count()),
+          client.only_user};
+}
+
+}  // namespace
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine keeps its arguments.
+awaitable<void> BanKeeper::run(Round round) {
+  if (!round_.expired()) co_return;
+  const std::shared_ptr<void> running = std::make_shared<bool>();
+  round_ = running;
+  std::size_t count = 0;
+  for (const FlappingClient& client : round.flapping) {
+    if (round.flapping_ban == Millis{0} || count == flapping_bans_per_round) break;
+    if (!client.only_user) continue;  // It is unknown which of its users is to blame.
+    if (client.last_at + flapping_settled_after < control_.wall()) continue;
+    ++count;
+    auto banning = ban_flapping(&client, round.flapping_ban);
+    const bool is_banned = co_await std::move(banning);
+    if (!is_banned) break;
+  }
+  if (!round.bans || control_.home_elsewhere(RecordSet::key) != 0) co_return;
+  auto deleting = delete_expired(round.bans.get());
+  co_await std::move(deleting);
+}
+
+awaitable<bool> BanKeeper::ban_flapping(const FlappingClient* client, Millis duration) {
+  const Bytes& client_id = client->client_id;
+  const Ban ban = ban_of_flapping(*client, control_.wall(), duration);
+  Call call{&control_,
+            make_request("PUT", write_path({"v1", "internal", "flapping-bans", client_id}),
+                         encode_ban(ban), flapping_ban_wait_s),
+            &mirror_};
+  HttpRequest shown = call.request;  // The audit record is like that of an operator's ban.
+  shown.caller = "flapping_ban";
+  shown.target = write_path({"v1", "bans", "client", client_id});
+  Answer storing = call_lane(std::move(call), Bytes{RecordSet::key}, store_flapping_ban);
+  const HttpResponse response = co_await std::move(storing);
+  if (response.status != 201 && response.status != 409) {
+    log_failure(client_id, parse_json(response.body).value_or(Json::object()).value("error", ""));
+    co_return false;
+  }
+  // The same connects must not cause another ban once this one has ended.
+  std::function<void(ShardCore&)> forget = [client_id](ShardCore& core) {
+    core.lanes().parts().reconnects.forget(client_id);
+  };
+  auto forgetting = control_.run(control_.shard_of(client_id), std::move(forget));
+  co_await std::move(forgetting);
+  if (response.status == 409) co_return true;
+  log(Severity::warning, "client_banned", {{"client", client_id}, {"rule", describe_ban(ban)}});
+  std::optional<Json> audited = audit_.begin(shown, "putBan", true);
+  if (!audited) co_return true;
+  auto auditing = audit_.finish(std::move(*audited), &response);
+  co_await std::move(auditing);
+  co_return true;
+}
+
+// This node's list may lack a renewal, so the record decides.
+awaitable<void> BanKeeper::delete_expired(const BanList* bans) {
+  std::vector<Bytes> names;
+  for (const BanTarget& target : bans->expired(control_.wall(), expired_bans_per_round))
+    names.push_back(target.key());
+  return delete_expired_records(
+      &control_, Bytes{storage::ban_kind}, std::move(names), [this](const RecordSet::Entry& entry) {
+        const std::optional<Ban> ban = decode_ban(entry.name, entry.value);
+        return ban && ban->has_expired(control_.wall());
+      });
+}
+
+void BanKeeper::log_failure(const Bytes& client_id, const Bytes& reason) {
+  if (failure_lines_.ask("", SystemClock{}.now()).pass)
+    log(Severity::warning, "client_not_banned", {{"client", client_id}, {"reason", reason}});
+}
+
+}  // namespace naru::broker

@@ -1,0 +1,150 @@
+// broker/services/campaigns/rollout_steps.cpp
+#include "broker/services/campaigns/rollout_steps.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include "broker/services/commands/command_request.hpp"
+#include "broker/services/campaigns/campaign_progress.hpp"
+#include "broker/services/campaigns/campaign_store.hpp"
+#include "broker/services/campaigns/rollout_calls.hpp"
+#include "broker/session/topics/device_topics.hpp"
+#include "storage/base/log.hpp"
+#include "storage/tables/schema.hpp"
+
+namespace naru::broker {
+namespace {
+
+using StepResult = RolloutSteps::Result;
+
+// A rollout that has nothing to decide counts its devices this much less often.
+constexpr int resting_factor = 10;
+
+awaitable<StepResult> store_step(Control* control, Campaign* campaign) {
+  auto writing = write_rollout(control, campaign);
+  const bool is_written = co_await std::move(writing);
+  co_return is_written ? StepResult::changed : StepResult::failed;
+}
+
+awaitable<StepResult> follow_pause(Control* control, Campaign* campaign, Rollout* rollout) {
+  // The commands beyond `sent` are released when the campaign sends to their devices.
+  const std::uint64_t end = rollout->is_paused() ? end_of_sent(*campaign) : campaign->sent;
+  if (rollout->followed < end) {
+    const auto wanted = std::min<std::uint64_t>(campaign_send_devices, end - rollout->followed);
+    auto reading = read_campaign_devices(control, campaign->id, rollout->followed,
+                                         static_cast<std::size_t>(wanted));
+    std::optional<std::vector<Bytes>> devices = co_await std::move(reading);
+    if (!devices) co_return StepResult::failed;
+    using enum CommandBatch::Action;
+    CommandBatch batch{rollout->is_paused() ? pause : resume, campaign->command_id(), {}, *devices};
+    auto applying = apply_batch(control, std::move(batch));
+    const std::optional<CommandOutcomes> outcomes = co_await std::move(applying);
+    if (!outcomes) co_return StepResult::failed;
+    rollout->followed += devices->size();
+  }
+  if (rollout->followed >= end) rollout->followed = Rollout::all_followed;
+  auto storing = store_step(control, campaign);
+  co_return co_await std::move(storing);
+}
+
+// Returns false if it must be repeated.
+awaitable<bool> announce_halt(const Handler* api, const Campaign* campaign, const Rollout* rollout,
+                              WallMillis now) {
+  const Json event{{"campaign", campaign->id},
+                   {"event", "paused"},
+                   {"stage", rollout->open + 1},
+                   {"reason", rollout->halt_reason},
+                   {"at", now}};
+  const Json publish{
+      {"topic", event_topic("rollouts", campaign->id)}, {"payload", dump(event)}, {"qos", 1}};
+  HttpRequest request = make_request("POST", "/v1/publish", dump(publish));
+  Answer publishing = (*api)(std::move(request));
+  const HttpResponse response = co_await std::move(publishing);
+  co_return response.status < 500;
+}
+
+}  // namespace
+
+awaitable<bool> StageSurvey::count_batch(Control* control, const Campaign* campaign) {
+  if (!campaign->rollout) co_return false;
+  const Rollout& rollout = *campaign->rollout;
+  if (counts.size() != rollout.open + 1 || place >= rollout.open_end())
+    *this = {std::vector<StageCounts>(static_cast<std::size_t>(rollout.open + 1))};
+  const auto wanted = std::min<std::uint64_t>(campaign_send_devices, rollout.open_end() - place);
+  auto reading =
+      read_campaign_devices(control, campaign->id, place, static_cast<std::size_t>(wanted));
+  std::optional<std::vector<Bytes>> devices = co_await std::move(reading);
+  if (!devices) co_return false;
+  auto judging = judge_devices(control, campaign, place, std::move(*devices), Judging::health);
+  const std::optional<JudgedDevices> judged = co_await std::move(judging);
+  if (!judged) co_return false;
+  for (const JudgedDevice& each : *judged) {
+    const std::size_t stage = rollout.stage_of(place++);
+    ++counts[stage][each.health];
+    if (stage != rollout.open) continue;
+    if (each.health == RolloutHealth::offline) awake_at = std::max(awake_at, each.awake_at);
+    const bool has_survived = rollout.soaks_since != 0 && each.awake_at >= rollout.soak_end();
+    if (each.health == RolloutHealth::healthy && has_survived) ++survivors;
+  }
+  co_return true;
+}
+
+awaitable<StepResult> RolloutSteps::step(Control* control, const Handler* api, Campaign* campaign) {
+  if (!campaign->rollout) co_return Result::idle;
+  Rollout* const rollout = &*campaign->rollout;
+  const bool is_running = campaign->stage == Campaign::Stage::running;
+  if (is_running && rollout->followed != Rollout::all_followed) {
+    auto following = follow_pause(control, campaign, rollout);
+    co_return co_await std::move(following);
+  }
+  if (is_running && !rollout->is_announced) {
+    auto announcing = announce_halt(api, campaign, rollout, control->wall());
+    rollout->is_announced = co_await std::move(announcing);
+    if (!rollout->is_announced) co_return Result::failed;
+    auto storing = store_step(control, campaign);
+    co_return co_await std::move(storing);
+  }
+  const bool decides = is_running && !rollout->is_paused();
+  const Duration interval = scan_interval(rollout->open_end() * (decides ? 1 : resting_factor));
+  if (counted_at_ && RequestClock::of_thread().now() < *counted_at_ + interval)
+    co_return Result::idle;
+  auto counting = count(control, campaign);
+  co_return co_await std::move(counting);
+}
+
+awaitable<StepResult> RolloutSteps::count(Control* control, Campaign* campaign) {
+  if (!campaign->rollout) co_return Result::idle;
+  Rollout& rollout = *campaign->rollout;
+  auto counting = survey_.count_batch(control, campaign);
+  const bool is_counted = co_await std::move(counting);
+  if (!is_counted) co_return Result::idle;
+  if (survey_.place < rollout.open_end()) co_return Result::counting;
+
+  const Bytes before = storage::encode_row(rollout);
+  const bool was_paused = rollout.is_paused();
+  const bool is_running = campaign->stage == Campaign::Stage::running;
+  counted_at_ = RequestClock::of_thread().now();
+  rollout.take_counts(survey_.counts);
+  if (is_running && !was_paused && picks_devices(*campaign) &&
+      rollout.waits_for_offline_devices() &&
+      filler_.gives_up_stage(survey_.awake_at, control->wall())) {
+    campaign->sent = rollout.stages[rollout.open].first;
+    auto writing = write_campaign(control, campaign);
+    const bool is_written = co_await std::move(writing);
+    co_return is_written ? Result::changed : Result::failed;
+  }
+  if (is_running) {
+    const bool can_send = !picks_devices(*campaign) || !filler_.is_exhausted(rollout);
+    const WallMillis lifetime = parse_command(campaign->plan.command).value().expires_s * 1000;
+    rollout.decide(control->wall(), {campaign->sent, can_send, lifetime, survey_.survivors});
+  }
+  if (storage::encode_row(rollout) == before) co_return Result::idle;
+  auto storing = store_step(control, campaign);
+  const Result result = co_await std::move(storing);
+  if (result == Result::changed && rollout.is_paused() && !was_paused) {
+    log(Severity::warning, "rollout_paused",
+        {{"campaign", campaign->id}, {"reason", rollout.halt_reason}});
+  }
+  co_return result;
+}
+
+}  // namespace naru::broker

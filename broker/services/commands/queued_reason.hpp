@@ -1,0 +1,26 @@
+// broker/services/commands/queued_reason.hpp
+//
+// Explains why a command is still queued, for the field `queued_reason`.
+#pragma once
+
+#include "broker/calls/control.hpp"
+#include "storage/tables/command_records.hpp"
+
+namespace naru::broker {
+
+struct QueuedReason {
+  Bytes text;  // Empty if the command is not queued, or nothing is known to delay it.
+  // Set if the device is connected, and its connection may know more than its lane.
+  Bytes topic_to_explain{};
+};
+
+// Runs on the shard that leads the command's lane.
+QueuedReason find_queued_reason(ShardCore& core, const storage::CommandRow& command);
+// Returns the text, after asking the node of the device's connection if that may help.
+awaitable<Bytes> complete_queued_reason(Control* control, Bytes device, QueuedReason reason);
+
+// Returns a sentence if the command can be an AWS IoT job, and AWS would not accept its id. Such an
+// id is not refused, because it suits all other devices.
+Bytes warn_of_job_id(const ShardCore& core, BytesView name, BytesView id);
+
+}  // namespace naru::broker
