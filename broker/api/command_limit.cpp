@@ -5,8 +5,8 @@
 
 #include "broker/api/api.hpp"
 #include "broker/calls/ask.hpp"
-#include "broker/services/commands/command_request.hpp"
 #include "broker/services/campaigns/campaign.hpp"
+#include "broker/services/commands/command_request.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/csv_table.hpp"
 
@@ -73,15 +73,13 @@ awaitable<std::optional<HttpResponse>> refuse_unlisted_command(const Call* call,
   const HttpRequest& request = call->request;
   if (request.grant.commands.empty() || row->role <= Role::viewer) co_return std::nullopt;
   if (row->policy.commands == CommandUse::cancels) {
-    Answer finding = call_api(lookup_call(*call, request.path));
-    HttpResponse found = co_await std::move(finding);
+    HttpResponse found = co_await call_api(lookup_call(*call, request.path));
     co_return check_cancellation(request, std::move(found));
   }
   Question<bool> question = [](ShardCore& core) {
     return core.settings().fleet.aws_iot || core.settings().fleet.chirpstack;
   };
-  auto asking = ask<bool>(call->control, 0, std::move(question));
-  const bool drops_names = co_await std::move(asking);
+  const bool drops_names = co_await ask<bool>(call->control, 0, std::move(question));
   co_return check_new_command(request, *row, drops_names);
 }
 

@@ -18,8 +18,7 @@ awaitable<std::optional<HttpResponse>> resolve_own_id(Call* call, const RouteRow
   std::vector<Bytes> path = request.path;
   path.resize(segment + 1);
   path.back() = *id;
-  Answer finding = call_api(lookup_call(*call, path));
-  HttpResponse found = co_await std::move(finding);
+  HttpResponse found = co_await call_api(lookup_call(*call, path));
   if (found.status == 404) co_return std::nullopt;
   if (found.status != 200) co_return found;
   request.path[segment] = *id;

@@ -49,8 +49,7 @@ Answer visit_lanes(Control* control, Json request, Json answer, LaneVisitor visi
       }
       return true;
     };
-    auto asking = ask(control, step.first.first, std::move(question));
-    const bool is_led = co_await std::move(asking);
+    const bool is_led = co_await ask(control, step.first.first, std::move(question));
     if (!is_led) co_return not_committed();
   }
   co_return reply(*shared);

@@ -31,8 +31,7 @@ class LeaderWait {
     if (patience_->over()) control_.overdue_lanes |= missing;
     if ((missing & ~control_.overdue_lanes).none()) co_return false;
     pauses_ = std::min(pauses_ + 1, pauses_max);
-    auto pausing = Patience::pause(pauses_);
-    co_await std::move(pausing);
+    co_await Patience::pause(pauses_);
     co_return true;
   }
 
@@ -79,16 +78,13 @@ Answer serve_as_leader(Call call, Bytes key, Serve serve) {
   const Question<std::uint32_t> tenure = [lane = cluster::lane_of(key)](ShardCore& core) {
     return core.tenure(lane);
   };
-  auto asking = ask(control, control->shard_of(key), tenure);
-  const std::uint32_t before = co_await std::move(asking);
+  const std::uint32_t before = co_await ask(control, control->shard_of(key), tenure);
   if (before == 0) co_return not_the_leader();
-  Answer serving = serve(std::move(call));
-  HttpResponse response = co_await std::move(serving);
+  HttpResponse response = co_await serve(std::move(call));
   if (is_failed_read(*control, is_read, response)) co_return not_the_leader();
   if (response.status != 404 && (!is_read || (is_long_poll && response.status == 200)))
     co_return response;
-  auto checking = ask(control, control->shard_of(key), tenure);
-  const std::uint32_t after = co_await std::move(checking);
+  const std::uint32_t after = co_await ask(control, control->shard_of(key), tenure);
   if (after == before) co_return response;
   co_return not_the_leader(is_read ? 421 : 503);
 }
@@ -118,22 +114,18 @@ awaitable<Tenures> ask_tenures(Control* control, bool is_read) {
     }
     return true;
   };
-  auto asking = ask_all(control, std::move(question));
-  co_await std::move(asking);
+  co_await ask_all(control, std::move(question));
   co_return *tenures;
 }
 
 awaitable<CoveredReply> serve_and_cover(Call call, Serve serve) {
   Control* const control = call.control;
   const bool is_read = call.request.method == "GET";
-  auto asking = ask_tenures(control, is_read);
-  const Tenures before = co_await std::move(asking);
+  const Tenures before = co_await ask_tenures(control, is_read);
   CoveredReply covered;
-  Answer serving = serve(std::move(call));
-  covered.response = co_await std::move(serving);
+  covered.response = co_await serve(std::move(call));
   if (is_failed_read(*control, is_read, covered.response)) covered.response.status = 503;
-  auto checking = ask_tenures(control, is_read);
-  const Tenures after = co_await std::move(checking);
+  const Tenures after = co_await ask_tenures(control, is_read);
   for (LaneId lane = 0; lane < cluster::lane_count; ++lane)
     covered.lanes[lane] = before.by_lane[lane] != 0 && before.by_lane[lane] == after.by_lane[lane];
   covered.is_exact = before.by_lane == after.by_lane && !before.is_in_doubt && !after.is_in_doubt;
@@ -153,17 +145,15 @@ awaitable<CoveredReply> ask_leader(const LaneCall* wanted, std::uint16_t node, L
   set_parameter(call.request, "local", "true");
   if (wanted->body_for) call.request.body = wanted->body_for(lanes);
   if (node == 0 && wanted->body_for) {
-    Answer serving = wanted->serve(std::move(call));
-    covered.response = co_await std::move(serving);
+    covered.response = co_await wanted->serve(std::move(call));
   } else if (node == 0) {
-    auto serving = serve_and_cover(std::move(call), wanted->serve);
-    covered = co_await std::move(serving);
+    covered = co_await serve_and_cover(std::move(call), wanted->serve);
   } else {
     if (!wanted->body_for) set_parameter(call.request, coverage_parameter, "true");
     const Patience patience{call.request, wanted->peer_seconds};
     call.request.abandoned = [patience] { return patience.over(); };
-    auto passing = call.control->pass_on(node, std::move(call.request));
-    std::optional<HttpResponse> response = co_await std::move(passing);
+    std::optional<HttpResponse> response =
+        co_await call.control->pass_on(node, std::move(call.request));
     if (patience.over()) covered.response.status = 504;
     if (response) covered.response = std::move(*response);
     BytesView type = covered.response.type;
@@ -183,8 +173,7 @@ awaitable<LaneSet> ask_leaders(const LaneCall* wanted, LaneReplies* replies) {
   if (wanted->is_snapshot) leaders.try_emplace(0);  // It checks the request, even without lanes.
   for (const auto& leader : leaders) {
     const std::uint16_t node = leader.first;
-    auto asking = ask_leader(wanted, node, leader.second);
-    CoveredReply covered = co_await std::move(asking);
+    CoveredReply covered = co_await ask_leader(wanted, node, leader.second);
     const unsigned status = covered.response.status;
     if (status != 200 && status != 503) {
       refused |= leader.second;
@@ -205,8 +194,7 @@ awaitable<LaneSet> ask_leaders(const LaneCall* wanted, LaneReplies* replies) {
 }
 
 Answer report_coverage(Call call, Serve serve) {
-  auto serving = serve_and_cover(std::move(call), std::move(serve));
-  CoveredReply covered = co_await std::move(serving);
+  CoveredReply covered = co_await serve_and_cover(std::move(call), std::move(serve));
   covered.response.type =
       Bytes{covered.is_exact ? exact_type : inexact_type} + covered.lanes.to_string();
   co_return std::move(covered.response);
@@ -234,16 +222,14 @@ Answer call_lane(Call call, Bytes key, Serve serve) {
     } else if (node == Control::no_leader || call.request.passed_on) {
       response = not_the_leader();
     } else {
-      auto passing = call.control->pass_on(node, call.request);
-      response = co_await std::move(passing);
+      response = co_await call.control->pass_on(node, call.request);
     }
     const bool is_answered = response && response->status != 421;
     if (is_answered) call.control->overdue_lanes &= ~lane;
     // The node that the client asked does the waiting. A long poll may have used up its time.
     if (response && (is_answered || call.request.passed_on)) co_return std::move(*response);
     if (response || (call.request.method == "GET" && !call.request.query.contains("wait"))) {
-      auto waiting = wait.again(lane);
-      const bool tries_again = co_await std::move(waiting);
+      const bool tries_again = co_await wait.again(lane);
       if (tries_again) continue;
     }
     if (response) co_return not_the_leader(503);
@@ -263,15 +249,12 @@ awaitable<LaneReplies> call_lanes(LaneCall wanted) {
     while (wanted.is_snapshot && has_time) {
       const LaneSet awaited = leaderless(wanted.lanes);
       if (awaited.none()) break;
-      auto waiting = wait.again(awaited);
-      has_time = co_await std::move(waiting);
+      has_time = co_await wait.again(awaited);
     }
     if (wanted.is_snapshot) replies = {{}, {wanted.lanes, {}}, {}};
-    auto asking = ask_leaders(&wanted, &replies);
-    const LaneSet missing = co_await std::move(asking);
+    const LaneSet missing = co_await ask_leaders(&wanted, &replies);
     if (missing.none()) break;
-    auto waiting = wait.again(missing);
-    has_time = co_await std::move(waiting);
+    has_time = co_await wait.again(missing);
   }
   if (leaderless(replies.gaps.lanes).none()) co_return replies;
   for (const MemberFacts& each : control.members()) {

@@ -127,8 +127,7 @@ awaitable<Result<DownloadedFile>> DownloadServer::find(std::vector<Bytes> path) 
 }
 
 awaitable<HttpResponse> DownloadServer::answer(HttpRequest request) {
-  auto finding = find(std::move(request.path));
-  const Result<DownloadedFile> file = co_await std::move(finding);
+  const Result<DownloadedFile> file = co_await find(std::move(request.path));
   if (!file) co_return refuse(file.error().code == Errc::not_found ? 404 : 503, file.error().text);
   const Result<FirmwareStore::Location> location = store_->locate(file->key, request.method);
   if (!location) co_return refuse_download(file->key, location.error().text);

@@ -22,8 +22,8 @@ awaitable<std::optional<Value>> call_record_set(
     *value = call(core.lanes().records(), request);
     return true;
   };
-  auto committing = control->commit(control->shard_of(RecordSet::key), std::move(run));
-  const bool is_committed = co_await std::move(committing);
+  const bool is_committed =
+      co_await control->commit(control->shard_of(RecordSet::key), std::move(run));
   co_return is_committed ? std::optional<Value>{std::move(*value)} : std::nullopt;
 }
 
@@ -44,8 +44,7 @@ awaitable<std::optional<RecordSet::Verdict>> commit_records(Control* control,
       };
   const Patience patience{std::move(abandoned), record_busy_seconds};
   while (true) {
-    auto changing = call_record_set(control, apply);
-    const std::optional<RecordSet::Verdict> verdict = co_await std::move(changing);
+    const std::optional<RecordSet::Verdict> verdict = co_await call_record_set(control, apply);
     if (!verdict || verdict->outcome != RecordSet::Outcome::busy || patience.over()) {
       co_return verdict;
     }
@@ -64,8 +63,7 @@ awaitable<std::optional<RecordSet::Entry>> read_record(Control* control, Bytes k
 awaitable<void> delete_expired_records(Control* control, Bytes kind, std::vector<Bytes> names,
                                        std::function<bool(const RecordSet::Entry&)> has_expired) {
   for (const Bytes& name : names) {
-    auto reading = read_record(control, kind, name);
-    const std::optional<RecordSet::Entry> entry = co_await std::move(reading);
+    const std::optional<RecordSet::Entry> entry = co_await read_record(control, kind, name);
     if (!entry) co_return;
     if (!has_expired(*entry)) continue;
     RecordSet::Change change{kind, name, std::nullopt, entry->version};
@@ -85,8 +83,7 @@ awaitable<HttpResponse> answer_with_page(Call call, Bytes kind, const char* list
                                                                          std::uint64_t request) {
         return records.list(kind, after, count + 1, request);
       };
-  auto reading = call_record_set(call.control, std::move(read));
-  auto entries = co_await std::move(reading);
+  auto entries = co_await call_record_set(call.control, std::move(read));
   if (!entries) co_return not_committed();
   const bool has_more = entries->size() > count;
   if (has_more) entries->pop_back();

@@ -42,8 +42,8 @@ awaitable<HttpResponse> answer_with_changes(Control* control, std::uint64_t sinc
   Question<Changes> question = [since](ShardCore& core) {
     return core.lanes().records().own_changes(since, changes_page);
   };
-  auto asking = ask<Changes>(control, control->shard_of(RecordSet::key), std::move(question));
-  const Changes changes = co_await std::move(asking);
+  const Changes changes =
+      co_await ask<Changes>(control, control->shard_of(RecordSet::key), std::move(question));
   if (!changes) co_return refuse(503, "this node does not lead the record set; try again");
   Json body{{"newest", changes->newest},
             {"count", changes->count},
@@ -80,16 +80,13 @@ awaitable<std::optional<Json>> RecordMirror::fetch(std::uint64_t since) {
 awaitable<bool> RecordMirror::refresh() {
   if (is_stopped_) co_return false;
   const StoreMillis asked_at = control_.store_now();
-  auto copying = copy();
-  const bool is_current = co_await std::move(copying);
+  const bool is_current = co_await copy();
   if (is_current && !is_stopped_ && on_confirmed_) {
-    auto confirming = on_confirmed_(asked_at);
-    co_await std::move(confirming);
+    co_await on_confirmed_(asked_at);
   }
   const std::shared_ptr<const storage::Definitions> records = records_;
   if (!is_current || is_stopped_ || applied_ == records) co_return is_current;
-  auto applying = control_.use_definitions(records);
-  const bool is_stored = co_await std::move(applying);
+  const bool is_stored = co_await control_.use_definitions(records);
   if (is_stored && records == records_) applied_ = records;
   co_return true;
 }
@@ -97,8 +94,7 @@ awaitable<bool> RecordMirror::refresh() {
 awaitable<std::shared_ptr<void>> RecordMirror::lock(Patience patience) {
   while (!lock_.expired()) {
     if (patience.over()) co_return nullptr;
-    auto pausing = Patience::pause();
-    co_await std::move(pausing);
+    co_await Patience::pause();
   }
   std::shared_ptr<void> held = std::make_shared<bool>();
   lock_ = held;
@@ -140,16 +136,14 @@ awaitable<bool> RecordMirror::copy() {
   // Each concurrent refresh would otherwise fetch and hold the whole device registry.
   while (!long_copy_.expired()) {
     if (is_stopped_) co_return false;
-    auto pausing = Patience::pause();
-    co_await std::move(pausing);
+    co_await Patience::pause();
   }
   const std::shared_ptr<void> running = std::make_shared<bool>();
   const std::uint64_t base_version = version_;
   std::uint64_t since = base_version;
   Records fetched;
   for (int copies = 0; copies < copies_max;) {
-    auto fetching = fetch(since);
-    const std::optional<Json> page = co_await std::move(fetching);
+    const std::optional<Json> page = co_await fetch(since);
     if (!page) co_return false;
     const auto newest = page->at("newest").get<std::uint64_t>();
     // With replication only a deposed leader is behind, and briefly. Otherwise the lane was
@@ -188,8 +182,7 @@ awaitable<bool> RecordMirror::copy() {
 awaitable<void> RecordMirror::follow(bool needs_tokens) {
   boost::asio::steady_timer timer{co_await boost::asio::this_coro::executor};
   for (unsigned failures = 0; !is_stopped_;) {
-    auto refreshing = refresh();
-    const bool is_current = co_await std::move(refreshing);
+    const bool is_current = co_await refresh();
     failures = is_current ? 0 : failures + 1;
     // A replicated node holds its publishes until the first copy.
     const bool is_awaited = !records_ && control_.replication();
@@ -203,8 +196,7 @@ awaitable<void> RecordMirror::follow(bool needs_tokens) {
 
 awaitable<std::vector<std::uint16_t>> RecordMirror::announce_change() {
   std::vector<std::uint16_t> missing;
-  auto refreshing = refresh();
-  const bool is_current = co_await std::move(refreshing);
+  const bool is_current = co_await refresh();
   for (const MemberFacts& member : control_.members()) {
     if (member.number == 0) continue;
     bool has_change = member.state == "self" && is_current;

@@ -3,15 +3,15 @@
 // The routes of API tokens and logouts. They run on the node that leads the record set.
 #include <nlohmann/json.hpp>
 
+#include "broker/api/access/token_routes.hpp"
+#include "broker/api/commands/sent_commands.hpp"
+#include "broker/calls/control.hpp"
+#include "broker/records/record_calls.hpp"
+#include "broker/records/record_mirror.hpp"
+#include "broker/services/campaigns/campaign_runner.hpp"
 #include "broker/services/tokens/api_token.hpp"
 #include "broker/services/tokens/limited_token_feed.hpp"
 #include "broker/services/tokens/logout_record.hpp"
-#include "broker/api/access/token_routes.hpp"
-#include "broker/calls/control.hpp"
-#include "broker/services/campaigns/campaign_runner.hpp"
-#include "broker/api/commands/sent_commands.hpp"
-#include "broker/records/record_calls.hpp"
-#include "broker/records/record_mirror.hpp"
 #include "broker/text/digest.hpp"
 
 namespace naru::broker {
@@ -25,8 +25,8 @@ Json listed_token(const RecordSet::Entry& entry) {
 // Responds when every reachable node knows the change.
 Answer change_token(Call call, RecordSet::Change change, Json answer, unsigned status) {
   const Bytes name = change.name;
-  auto changing = commit_record(call.control, std::move(change), call.request.abandoned);
-  const std::optional<RecordSet::Verdict> verdict = co_await std::move(changing);
+  const std::optional<RecordSet::Verdict> verdict =
+      co_await commit_record(call.control, std::move(change), call.request.abandoned);
   if (!verdict) co_return not_committed();
   if (verdict->outcome == RecordSet::Outcome::conflict) {
     co_return refuse(409, "there is already a token '" + name + "'; revoke it, or use a new name");
@@ -35,8 +35,7 @@ Answer change_token(Call call, RecordSet::Change change, Json answer, unsigned s
     co_return refuse(404, "there is no token '" + name + "'");
   }
   if (verdict->outcome != RecordSet::Outcome::changed) co_return refuse_change(verdict->outcome);
-  auto announcing = call.mirror->announce_change();
-  const std::vector<std::uint16_t> missing = co_await std::move(announcing);
+  const std::vector<std::uint16_t> missing = co_await call.mirror->announce_change();
   if (!missing.empty()) answer["missing"] = missing;
   co_return reply(answer, status);
 }
@@ -48,12 +47,10 @@ awaitable<void> await_limited_end(Call call, SenderFilter sender, bool has_misse
   call.campaigns->wake();
   for (const Patience patience{call.request, LimitedTokenFeed::lease_seconds}; !patience.over();) {
     if (!has_missed_nodes) {
-      auto counting = count_sent_commands(call.control, sender, false);
-      const SentCounts counts = co_await std::move(counting);
+      const SentCounts counts = co_await count_sent_commands(call.control, sender, false);
       if (counts.open == 0) co_return;
     }
-    auto pausing = Patience::pause();
-    co_await std::move(pausing);
+    co_await Patience::pause();
   }
 }
 
@@ -63,11 +60,9 @@ awaitable<void> await_limited_end(Call call, SenderFilter sender, bool has_misse
 awaitable<void> add_open_work(Control* control, SenderFilter sender, Json* answer) {
   SentCounts counts{.is_complete = false};
   if (!answer->contains("missing")) {
-    auto counting = count_sent_commands(control, sender, false);
-    counts = co_await std::move(counting);
+    counts = co_await count_sent_commands(control, sender, false);
   }
-  auto peeking = peek_campaigns(control);
-  const std::optional<StoredCampaigns> stored = co_await std::move(peeking);
+  const std::optional<StoredCampaigns> stored = co_await peek_campaigns(control);
   const auto is_open = [&sender](const Campaign& each) {
     return each.can_be_cancelled() && sender.matches(each.sender);
   };
@@ -81,13 +76,11 @@ awaitable<void> add_open_work(Control* control, SenderFilter sender, Json* answe
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
 awaitable<void> cancel_open_work(Call call, SenderFilter sender, Json* answer) {
-  auto cancelling = cancel_work_of(call, sender, SenderRollouts::pause);
-  const SenderCancellation done = co_await std::move(cancelling);
+  const SenderCancellation done = co_await cancel_work_of(call, sender, SenderRollouts::pause);
   (*answer)["cancelled"] = done.to_json();
   (*answer)["cancelled"]["paused_rollouts"] = done.paused_rollouts;
   if (done.is_complete) co_return;
-  auto adding = add_open_work(call.control, sender, answer);
-  co_await std::move(adding);
+  co_await add_open_work(call.control, sender, answer);
 }
 
 }  // namespace
@@ -110,8 +103,8 @@ Answer create_token(Call call) {
   answer["token"] = secret;
   if (!token->aws_secret.empty()) answer["aws_secret_access_key"] = token->aws_secret;
   RecordSet::Change change{Bytes{token_kind}, token->name, encode_token_record(*token), 0};
-  Answer changing = change_token(std::move(call), std::move(change), std::move(answer), 201);
-  HttpResponse response = co_await std::move(changing);
+  HttpResponse response =
+      co_await change_token(std::move(call), std::move(change), std::move(answer), 201);
   co_return response;
 }
 
@@ -131,8 +124,7 @@ Answer revoke_token(Call call) {
   }
   RecordSet::Change change{Bytes{token_kind}, name, std::nullopt, std::nullopt};
   Json answer{{"name", name}, {"revoked", true}};
-  Answer changing = change_token(call, std::move(change), std::move(answer), 200);
-  HttpResponse response = co_await std::move(changing);
+  HttpResponse response = co_await change_token(call, std::move(change), std::move(answer), 200);
   if (response.status != 200 || !token || token->role < Role::commander) co_return response;
   answer = parse_json(response.body).value_or(Json::object());
   const SenderFilter sender{"token:" + name, token->id()};
@@ -157,8 +149,7 @@ Answer store_logout(Call call) {
   }
   RecordSet::Change change{Bytes{logout_kind}, call.request.path[3], call.request.body,
                            std::nullopt};
-  Answer changing = change_token(std::move(call), std::move(change), Json::object(), 200);
-  co_return co_await std::move(changing);
+  co_return co_await change_token(std::move(call), std::move(change), Json::object(), 200);
 }
 
 // GET /v1/identity

@@ -106,8 +106,7 @@ Answer list_zone_shapes(Call call) {
        count = static_cast<std::size_t>(*limit)](const storage::KvStore&) {
         return zones->shapes_json(box, count);
       };
-  auto writing = ask_store<Bytes>(call.control, std::move(write));
-  Bytes shapes = co_await std::move(writing);
+  Bytes shapes = co_await ask_store<Bytes>(call.control, std::move(write));
   co_return HttpResponse{200, std::move(shapes), {}};
 }
 

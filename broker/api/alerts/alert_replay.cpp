@@ -6,9 +6,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/streams/stream_reading.hpp"
 #include "broker/calls/ask.hpp"
 #include "broker/calls/page_budget.hpp"
-#include "broker/api/streams/stream_reading.hpp"
 #include "broker/fleet/alert/alert_trial.hpp"
 #include "broker/fleet/history/sample_reader.hpp"
 #include "broker/shard/shard_core.hpp"
@@ -145,8 +145,7 @@ class LaneReplayer {
 awaitable<Result<Json>> replay_alert(Control* control, AlertReplay plan,
                                      std::function<bool()> abandoned) {
   const Patience patience{std::move(abandoned), replay_seconds};
-  auto asking = ask_own_state(control, plan.stream, plan.times.from);
-  const StreamState state = co_await std::move(asking);
+  const StreamState state = co_await ask_own_state(control, plan.stream, plan.times.from);
   const auto replayer = std::make_shared<LaneReplayer>(plan);
   for (LaneId lane = 0; lane < cluster::lane_count; ++lane) {
     const LaneSpan& span = state.spans[lane];
@@ -158,16 +157,14 @@ awaitable<Result<Json>> replay_alert(Control* control, AlertReplay plan,
     }
     Question<TagRows> copy = [lane](ShardCore& core) { return copy_tag_rows(core, lane); };
     const auto shard = static_cast<std::uint16_t>(lane % control->shards());
-    auto copying = ask<TagRows>(control, shard, std::move(copy));
-    TagRows tags = co_await std::move(copying);
+    TagRows tags = co_await ask<TagRows>(control, shard, std::move(copy));
     replayer->begin_lane(lane, span, std::move(tags));
     while (replayer->is_in_lane()) {
       std::function<Result<void>(const storage::KvStore&)> step =
           [replayer, is_last = patience.over()](const storage::KvStore& store) {
             return replayer->step(store, is_last);
           };
-      auto stepping = ask_store<Result<void>>(control, std::move(step));
-      const Result<void> stepped = co_await std::move(stepping);
+      const Result<void> stepped = co_await ask_store<Result<void>>(control, std::move(step));
       if (!stepped) co_return stepped.error();
     }
   }

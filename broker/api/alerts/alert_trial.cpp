@@ -76,8 +76,7 @@ Answer try_alert(Call call) {
     co_return refuse(413, "a trial can have at most 16 KiB");
   }
   Question<RuleSnapshot> question = [](ShardCore& core) { return core.settings().rules; };
-  auto asking = ask<RuleSnapshot>(call.control, 0, std::move(question));
-  const RuleSnapshot rules = co_await std::move(asking);
+  const RuleSnapshot rules = co_await ask<RuleSnapshot>(call.control, 0, std::move(question));
   Result<AlertReplay> plan = plan_alert_trial(call.request.body, *call.control, rules);
   if (!plan) co_return refuse(plan.error());
   if (!call.request.passed_on) {
@@ -85,11 +84,10 @@ Answer try_alert(Call call) {
     body["stream"] = plan->stream;  // Each node could choose another.
     call.request.body = dump(body);
     call.request.passed_on = true;
-    Answer asking_all = answer_from_all_lanes(std::move(call), try_alert, merge_replays);
-    co_return co_await std::move(asking_all);
+    co_return co_await answer_from_all_lanes(std::move(call), try_alert, merge_replays);
   }
-  auto replaying = replay_alert(call.control, std::move(*plan), call.request.abandoned);
-  const Result<Json> own = co_await std::move(replaying);
+  const Result<Json> own =
+      co_await replay_alert(call.control, std::move(*plan), call.request.abandoned);
   co_return own ? reply(*own) : refuse(own.error());
 }
 

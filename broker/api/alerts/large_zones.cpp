@@ -5,9 +5,9 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/alerts/alert_routes.hpp"
+#include "broker/api/records/record_routes.hpp"
 #include "broker/calls/ask.hpp"
 #include "broker/calls/lane_calls.hpp"
-#include "broker/api/records/record_routes.hpp"
 #include "broker/rules/zone/packed_zone.hpp"
 #include "broker/session/leader/record_set.hpp"
 #include "broker/text/json/json_object_writer.hpp"
@@ -70,21 +70,19 @@ Answer store_zone(Call call) {
 // PUT /v1/zones/NAME
 Answer put_zone(Call call) {
   if (call.request.body.size() > zone_record_bytes_max) {
-    auto packing = convert_zone(call.control, std::move(call.request.body), pack_zone_body);
-    Result<Bytes> packed = co_await std::move(packing);
+    Result<Bytes> packed =
+        co_await convert_zone(call.control, std::move(call.request.body), pack_zone_body);
     if (!packed) co_return refuse(packed.error());
     call.request.body = std::move(*packed);
   }
-  Answer putting = store_zone(std::move(call));
-  co_return co_await std::move(putting);
+  co_return co_await store_zone(std::move(call));
 }
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): the signature of RoutePolicy::after.
 Answer unpack_zone_answer(Call call, HttpResponse response) {
   if (response.status >= 300 || response.body.find(R"("packed":")") == Bytes::npos)
     co_return response;
-  auto unpacking = convert_zone(call.control, response.body, unpack_zone_body);
-  Result<Bytes> body = co_await std::move(unpacking);
+  Result<Bytes> body = co_await convert_zone(call.control, response.body, unpack_zone_body);
   if (body) response.body = std::move(*body);
   co_return response;
 }

@@ -127,8 +127,7 @@ Answer list_open_alerts(Call call) {
   Question<Json> question = [wanted = *query](ShardCore& core) {
     return open_alerts_on_shard(core, wanted);
   };
-  auto asking = ask_all<Json>(call.control, std::move(question));
-  const std::vector<Json> parts = co_await std::move(asking);
+  const std::vector<Json> parts = co_await ask_all<Json>(call.control, std::move(question));
   co_return reply(merge_open_alerts(parts, call.request.query));
 }
 
@@ -165,15 +164,13 @@ Answer acknowledge_alert(Call call) {
           core.fleet().alerts().acknowledge(device, name, by, request);
         return true;
       };
-  auto committing = call.control->commit(shard, std::move(acknowledge));
-  const bool is_committed = co_await std::move(committing);
+  const bool is_committed = co_await call.control->commit(shard, std::move(acknowledge));
   if (!is_committed) co_return not_committed();
   const OpenAlertQuery wanted{{name, device, {}, {}, 1}};
   Question<Json> question = [wanted](ShardCore& core) {
     return open_alerts_on_shard(core, wanted);
   };
-  auto asking = ask<Json>(call.control, shard, std::move(question));
-  const Json page = co_await std::move(asking);
+  const Json page = co_await ask<Json>(call.control, shard, std::move(question));
   for (const Json& alert : page.at("alerts")) {
     if (!alert.at("acknowledged_at").is_null()) co_return reply(alert);
   }

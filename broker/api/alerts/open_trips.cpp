@@ -42,8 +42,7 @@ Answer list_open_trips(Call call) {
   Question<Json> question = [wanted = *query](ShardCore& core) {
     return open_trips_on_shard(core, wanted);
   };
-  auto asking = ask_all<Json>(call.control, std::move(question));
-  const std::vector<Json> parts = co_await std::move(asking);
+  const std::vector<Json> parts = co_await ask_all<Json>(call.control, std::move(question));
   co_return reply(merge_open_trips(parts, call.request.query));
 }
 
@@ -65,8 +64,8 @@ Answer end_open_trip(Call call) {
       *record = core.fleet().alerts().end_trip(device, name, request);
     return true;
   };
-  auto committing = call.control->commit(call.control->shard_of(device), std::move(end));
-  const bool is_committed = co_await std::move(committing);
+  const bool is_committed =
+      co_await call.control->commit(call.control->shard_of(device), std::move(end));
   if (!is_committed) co_return not_committed();
   if (!record->empty()) co_return HttpResponse{200, std::move(*record), {}};
   co_return refuse(404, "device '" + device.substr(0, 80) + "' has no open trip '" +

@@ -127,8 +127,7 @@ awaitable<HttpResponse> answer_iot_data(Handler api, std::shared_ptr<ApiGuard> g
   if (!call) co_return as_aws_response(refuse(call.error()));
   if (auto refusal = guard->admit_signed(request, *call))
     co_return as_aws_response(std::move(*refusal));
-  awaitable<HttpResponse> answering = api(std::move(*call));
-  HttpResponse response = co_await std::move(answering);
+  HttpResponse response = co_await api(std::move(*call));
   co_return as_aws_response(std::move(response));
 }
 

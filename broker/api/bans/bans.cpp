@@ -4,13 +4,13 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/bans/ban_routes.hpp"
+#include "broker/auth/ban_list.hpp"
 #include "broker/calls/all_nodes.hpp"
 #include "broker/calls/ask.hpp"
 #include "broker/calls/control.hpp"
+#include "broker/net/http/json_fields.hpp"
 #include "broker/records/record_calls.hpp"
 #include "broker/records/record_mirror.hpp"
-#include "broker/auth/ban_list.hpp"
-#include "broker/net/http/json_fields.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/shard/shard_core.hpp"
 
@@ -70,14 +70,12 @@ Result<Ban> parse_ban_request(const HttpRequest& request, WallMillis now) {
 awaitable<Json> count_banned_connections(Control* control, BanTarget target) {
   Json call = target_json(target);
   call["op"] = "ban_count";
-  Answer counting = answer_ban_count_call(control, call);
-  const HttpResponse own = co_await std::move(counting);
+  const HttpResponse own = co_await answer_ban_count_call(control, call);
   Json counts = parse_json(own.body).value_or(Json{});
   auto connections = counts.at("connections").get<std::uint64_t>();
-  auto calling =
-      ask_others(control, make_request("POST", "/v1/internal/fleet", dump(call), ban_count_wait_s),
-                 Audience::every_member);
-  const OtherNodes others = co_await std::move(calling);
+  const OtherNodes others = co_await ask_others(
+      control, make_request("POST", "/v1/internal/fleet", dump(call), ban_count_wait_s),
+      Audience::every_member);
   for (const OtherNodes::Told& each : others.told) {
     const Json part = parse_json(each.body).value_or(Json::object());
     connections += part.value("connections", std::uint64_t{0});
@@ -110,32 +108,29 @@ Answer change_ban(Call call, Ban ban, BanChange kind) {
   auto locking = call.mirror->lock(Patience{call.request, ban_wait_s});
   const std::shared_ptr<void> lock = co_await std::move(locking);
   if (!lock) co_return refuse_change(RecordSet::Outcome::busy);
-  auto refreshing = call.mirror->refresh();
-  const bool is_current = co_await std::move(refreshing);
+  const bool is_current = co_await call.mirror->refresh();
   if (!is_current) co_return not_committed();
   const bool was_banned = is_banned(*call.mirror->records(), ban.target, call.control->wall());
   if (auto refusal = refuse_ban_change(*call.mirror->records(), ban.target, kind, was_banned))
     co_return std::move(*refusal);
   Json answer = kind == BanChange::remove ? target_json(ban.target) : ban_json(ban);
   if (kind == BanChange::put || kind == BanChange::dry_run) {
-    auto counting = count_banned_connections(call.control, ban.target);
-    const Json counts = co_await std::move(counting);
+    const Json counts = co_await count_banned_connections(call.control, ban.target);
     answer.update(counts);
     answer["dry_run"] = kind == BanChange::dry_run;
   }
   if (kind == BanChange::dry_run) co_return reply(answer);
   RecordSet::Change change{Bytes{storage::ban_kind}, ban.target.key(), std::nullopt, std::nullopt};
   if (kind != BanChange::remove) change.value = encode_ban(ban);
-  auto changing = commit_record(call.control, std::move(change), call.request.abandoned);
-  const std::optional<RecordSet::Verdict> verdict = co_await std::move(changing);
+  const std::optional<RecordSet::Verdict> verdict =
+      co_await commit_record(call.control, std::move(change), call.request.abandoned);
   if (!verdict) co_return not_committed();
   // A ban is missing if it has expired just now.
   if (verdict->outcome != RecordSet::Outcome::changed &&
       verdict->outcome != RecordSet::Outcome::missing) {
     co_return refuse_change(verdict->outcome);
   }
-  auto announcing = call.mirror->announce_change();
-  const std::vector<std::uint16_t> missing = co_await std::move(announcing);
+  const std::vector<std::uint16_t> missing = co_await call.mirror->announce_change();
   if (kind == BanChange::remove) answer["deleted"] = true;
   if (!missing.empty()) answer["missing"] = missing;
   co_return reply(answer, was_banned ? 200 : 201);
@@ -170,8 +165,7 @@ Json page_of_bans(const storage::Definitions& records, BytesView after, std::siz
 Answer list_bans(Call call) {
   const auto limit = number_parameter(call.request.query, "limit", ban_page);
   if (!limit) co_return refuse(limit.error());
-  auto refreshing = call.mirror->refresh();
-  const bool is_current = co_await std::move(refreshing);
+  const bool is_current = co_await call.mirror->refresh();
   if (!is_current) co_return not_committed();
   co_return reply(page_of_bans(*call.mirror->records(), text_parameter(call.request.query, "after"),
                                static_cast<std::size_t>(*limit), call.control->wall()));
@@ -213,8 +207,8 @@ Answer answer_ban_count_call(Control* control, Json call) {
     bans.put(ban);
     return core.front().handshake().ban_check().count_banned(bans);
   };
-  auto asking = ask_all<std::uint64_t>(control, std::move(question));
-  const std::vector<std::uint64_t> shards = co_await std::move(asking);
+  const std::vector<std::uint64_t> shards =
+      co_await ask_all<std::uint64_t>(control, std::move(question));
   Json body;
   body["connections"] = std::reduce(shards.begin(), shards.end());
   co_return reply(body);

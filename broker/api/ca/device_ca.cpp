@@ -4,14 +4,14 @@
 // that leads the record set.
 #include <nlohmann/json.hpp>
 
-#include "broker/services/provisioning/ca_records.hpp"
 #include "broker/api/ca/ca_routes.hpp"
+#include "broker/api/devices/device_routes.hpp"
 #include "broker/calls/ask.hpp"
 #include "broker/calls/control.hpp"
 #include "broker/calls/lane_calls.hpp"
-#include "broker/api/devices/device_routes.hpp"
-#include "broker/records/record_calls.hpp"
 #include "broker/net/http/json_fields.hpp"
+#include "broker/records/record_calls.hpp"
+#include "broker/services/provisioning/ca_records.hpp"
 #include "broker/session/command/command_grant.hpp"
 #include "broker/session/context/device_names.hpp"
 #include "broker/shard/shard_core.hpp"
@@ -299,8 +299,7 @@ Answer enroll_device(Call call) {
     return strip_program_suffix(fleet, name) != name ||
            (fleet.command_grants && fleet.command_grants->has_user(name));
   };
-  auto checking = ask<bool>(call.control, 0, std::move(question));
-  const bool is_reserved = co_await std::move(checking);
+  const bool is_reserved = co_await ask<bool>(call.control, 0, std::move(question));
   const bool is_known = device.status == 200 || call.control->has_user(name) || is_reserved;
   IdentityEdit edit = [registry = call.registry, credential, name, certificate = *certificate,
                        is_known](std::optional<DeviceIdentity>& identity, Json& /*answer*/) {
@@ -310,8 +309,8 @@ Answer enroll_device(Call call) {
     return enroll_identity(*registry, requester, certificate, is_known, identity);
   };
   CaChange change{name};
-  Answer changing = change_identity(std::move(call), std::move(change), std::move(edit));
-  HttpResponse response = co_await std::move(changing);
+  HttpResponse response =
+      co_await change_identity(std::move(call), std::move(change), std::move(edit));
   co_return response;
 }
 

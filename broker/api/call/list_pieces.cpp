@@ -27,8 +27,7 @@ awaitable<std::optional<Bytes>> continue_list(std::shared_ptr<StreamedList> list
   if (list->call.request.abandoned()) co_return std::nullopt;
   Call call = list->call;
   set_parameter(call.request, "piece", encode_base64url(list->next));
-  Answer running = list->run(std::move(call));
-  const HttpResponse piece = co_await std::move(running);
+  const HttpResponse piece = co_await list->run(std::move(call));
   const std::optional<Bytes> next = next_piece(piece.body);
   if (!next) co_return std::nullopt;
   list->next = *next;

@@ -3,9 +3,9 @@
 // Finds the last refused connection of a client id, on whichever node it was refused.
 #include <nlohmann/json.hpp>
 
+#include "broker/api/clients/client_routes.hpp"
 #include "broker/calls/all_nodes.hpp"
 #include "broker/calls/ask.hpp"
-#include "broker/api/clients/client_routes.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/repair_utf8.hpp"
@@ -46,14 +46,13 @@ Answer get_refusal(Call call) {
   Question<Json> question = [client_id, now = call.control->wall()](ShardCore& core) {
     return refusal_json(core.front().refusals().find(client_id), now);
   };
-  auto asking = ask_all<Json>(call.control, std::move(question));
-  std::vector<Json> refusals = co_await std::move(asking);
+  std::vector<Json> refusals = co_await ask_all<Json>(call.control, std::move(question));
   Json body;
   if (!is_local(call.request)) {
     Bytes target = write_path({"v1", "clients", client_id, "refusal"});
     target.append("?").append(of_guest).append("=true");  // Or they would pass it back.
-    auto calling = ask_others(call.control, make_request("GET", std::move(target)));
-    const OtherNodes others = co_await std::move(calling);
+    const OtherNodes others =
+        co_await ask_others(call.control, make_request("GET", std::move(target)));
     for (const OtherNodes::Told& each : others.told)
       refusals.push_back(parse_json(each.body).value_or(Json::object()).value("refusal", Json{}));
     if (!others.silent.empty()) body["missing"] = others.silent;

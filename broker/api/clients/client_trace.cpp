@@ -7,9 +7,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/clients/client_routes.hpp"
 #include "broker/calls/all_nodes.hpp"
 #include "broker/calls/ask.hpp"
-#include "broker/api/clients/client_routes.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/digest.hpp"
@@ -72,8 +72,7 @@ awaitable<Json> step_trace_here(Control* control, TraceSpec spec, TraceStep step
   Question<ShardTrace> question = [spec, step](ShardCore& core) {
     return step_trace_on_shard(core, spec, step);
   };
-  auto asking = ask_all<ShardTrace>(control, std::move(question));
-  std::vector<ShardTrace> shards = co_await std::move(asking);
+  std::vector<ShardTrace> shards = co_await ask_all<ShardTrace>(control, std::move(question));
   if (std::ranges::any_of(shards, &ShardTrace::is_full)) co_return Json{};
   TraceBuffer all;  // Its limits keep the answer small enough for another node.
   if (std::ranges::any_of(shards, &ShardTrace::is_late)) {
@@ -132,16 +131,13 @@ awaitable<Json> step_trace_elsewhere(Control* control, TraceSpec spec, TraceStep
 }
 
 Answer step_trace(Control* control, TraceSpec spec, TraceStep step) {
-  auto stepping = step_trace_here(control, spec, step);
-  Json own = co_await std::move(stepping);
+  Json own = co_await step_trace_here(control, spec, step);
   if (own.is_null()) {
-    auto undoing = step_trace_here(control, spec, TraceStep::stop);
-    own = co_await std::move(undoing);
+    own = co_await step_trace_here(control, spec, TraceStep::stop);
     co_return refuse(409, std::to_string(ClientTraces::traces_max) +
                               " traces are already running; stop one, or wait until one ends");
   }
-  auto collecting = step_trace_elsewhere(control, std::move(spec), step, std::move(own));
-  const Json page = co_await std::move(collecting);
+  const Json page = co_await step_trace_elsewhere(control, std::move(spec), step, std::move(own));
   co_return reply(page);
 }
 
@@ -161,8 +157,7 @@ Answer continue_trace(Call call, TraceStep step) {
     const ClientTraces::Trace* const trace = core.output().traces.renew(id);
     return trace == nullptr ? Found{} : Found{trace->spec};
   };
-  auto asking = ask<Found>(call.control, 0, std::move(question));
-  Found spec = co_await std::move(asking);
+  Found spec = co_await ask<Found>(call.control, 0, std::move(question));
   if (!spec || spec->client_id != call.request.path[2]) {
     co_return refuse(404,
                      "this node has no such trace of the client: the trace has ended, was not "
@@ -171,8 +166,7 @@ Answer continue_trace(Call call, TraceStep step) {
                          " seconds, or the node has restarted; start a new one");
   }
   if (spec->remaining.count() == 0) step = TraceStep::stop;
-  Answer stepping = step_trace(call.control, std::move(*spec), step);
-  co_return co_await std::move(stepping);
+  co_return co_await step_trace(call.control, std::move(*spec), step);
 }
 
 }  // namespace
@@ -190,8 +184,7 @@ Answer start_trace(Call call) {
   const auto payload = number_parameter(call.request.query, "payload_bytes", trace_payload_bytes);
   if (!payload) co_return refuse(payload.error());
   TraceSpec spec{encode_hex(random_bytes(8)), client_id, Seconds{*seconds}, *payload};
-  Answer stepping = step_trace(call.control, std::move(spec), TraceStep::start);
-  HttpResponse response = co_await std::move(stepping);
+  HttpResponse response = co_await step_trace(call.control, std::move(spec), TraceStep::start);
   if (response.status == 200) log_trace_start(call.request, *seconds, *payload);
   co_return response;
 }
@@ -211,8 +204,8 @@ Answer answer_trace_peer(Call call) {
   const auto payload = number_parameter(query, "payload_bytes", trace_payload_bytes);
   if (!step || !remaining || !payload) co_return refuse(400, "invalid step of a trace");
   TraceSpec spec{call.request.path[4], call.request.path[3], Millis{*remaining}, *payload};
-  auto stepping = step_trace_here(call.control, std::move(spec), static_cast<TraceStep>(*step));
-  const Json part = co_await std::move(stepping);
+  const Json part =
+      co_await step_trace_here(call.control, std::move(spec), static_cast<TraceStep>(*step));
   co_return part.is_null() ? refuse(409, "this node has too many traces") : reply(part);
 }
 

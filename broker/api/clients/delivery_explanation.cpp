@@ -82,12 +82,10 @@ Json denial_on(ShardCore& core, BytesView client_id, BytesView topic) {
 awaitable<std::optional<Bytes>> find_read_denial(Control* control, const ClientFacts* client,
                                                  Bytes topic) {
   const Json call{{"op", "denial"}, {"client_id", client->client_id}, {"topic", topic}};
-  Answer asking = answer_denial_call(control, call);
-  HttpResponse response = co_await std::move(asking);
+  HttpResponse response = co_await answer_denial_call(control, call);
   if (response.status != 200 && client->node != 0) {
-    auto calling =
-        call_node(control, client->node, make_request("POST", "/v1/internal/fleet", dump(call)));
-    response = co_await std::move(calling);
+    response = co_await call_node(control, client->node,
+                                  make_request("POST", "/v1/internal/fleet", dump(call)));
   }
   if (response.status != 200) co_return std::nullopt;
   co_return parse_json(response.body).value_or(Json{}).at("denial").get<Bytes>();
@@ -100,8 +98,8 @@ Answer answer_denial_call(Control* control, Json call) {
   Question<Json> question = [client_id, topic = call.at("topic").get<Bytes>()](ShardCore& core) {
     return denial_on(core, client_id, topic);
   };
-  auto asking = ask<Json>(control, control->shard_of(client_id), std::move(question));
-  const Json answer = co_await std::move(asking);
+  const Json answer =
+      co_await ask<Json>(control, control->shard_of(client_id), std::move(question));
   co_return answer.is_null() ? refuse(404, "the client is not connected here") : reply(answer);
 }
 
@@ -112,12 +110,10 @@ awaitable<Json> explain_delivery(Control* control, ClientFacts client, Bytes top
                ? find_command_obstacle(core.settings(), client.filters, client.client_id, *command)
                : Bytes{};
   };
-  auto checking = ask<Bytes>(control, 0, std::move(about_commands));
-  const Bytes obstacle = co_await std::move(checking);
+  const Bytes obstacle = co_await ask<Bytes>(control, 0, std::move(about_commands));
   std::optional<Bytes> denial;
   if (client.connected) {
-    auto finding = find_read_denial(control, &client, topic);
-    denial = co_await std::move(finding);
+    denial = co_await find_read_denial(control, &client, topic);
   }
   std::vector<Bytes> reasons;
   const std::optional<int> qos = explain_filters(client, topic, reasons);

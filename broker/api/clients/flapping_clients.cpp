@@ -6,8 +6,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/ask.hpp"
 #include "broker/api/clients/client_routes.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/format_utc.hpp"
@@ -54,8 +54,7 @@ awaitable<std::vector<FlappingClient>> ask_flapping(Control* control) {
     });
     return clients;
   };
-  auto asking = ask_all<Clients>(control, std::move(question));
-  std::vector<Clients> parts = co_await std::move(asking);
+  std::vector<Clients> parts = co_await ask_all<Clients>(control, std::move(question));
   Clients all;
   for (Clients& part : parts) std::ranges::move(part, std::back_inserter(all));
   std::ranges::sort(all, std::greater<>{}, &FlappingClient::connects);
@@ -69,8 +68,8 @@ Answer get_flapping(Call call) {
   Question<Json> question = [client_id, now = call.control->store_now()](ShardCore& core) {
     return flapping_json(core.lanes().parts().reconnects.find(client_id, now));
   };
-  auto asking = ask<Json>(call.control, call.control->shard_of(client_id), std::move(question));
-  Json flapping = co_await std::move(asking);
+  Json flapping =
+      co_await ask<Json>(call.control, call.control->shard_of(client_id), std::move(question));
   Json body;
   body["flapping"] = std::move(flapping);
   co_return reply(body);

@@ -6,12 +6,12 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/control.hpp"
-#include "broker/calls/disconnect_pace.hpp"
-#include "broker/calls/replication_facts.hpp"
 #include "broker/api/cluster/balance_plan.hpp"
 #include "broker/api/cluster/balance_step.hpp"
 #include "broker/api/cluster/cluster_routes.hpp"
+#include "broker/calls/control.hpp"
+#include "broker/calls/disconnect_pace.hpp"
+#include "broker/calls/replication_facts.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -56,17 +56,14 @@ class BalanceRun {
   }
 
   Answer run() {
-    auto starting = start();
-    std::optional<HttpResponse> refusal = co_await std::move(starting);
+    std::optional<HttpResponse> refusal = co_await start();
     if (!refusal && failure_.empty()) {
-      auto balancing = balance();
-      co_await std::move(balancing);
+      co_await balance();
     }
     BalanceStep last = step_;
     last.is_last = true;
     for (std::size_t index = 0; index < nodes_.size() && !is_dry(); ++index) {
-      auto ending = run_balance_step(call_.control, nodes_[index].member, last);
-      co_await std::move(ending);
+      co_await run_balance_step(call_.control, nodes_[index].member, last);
     }
     if (refusal) co_return std::move(*refusal);
     co_return reply(report());
@@ -103,8 +100,7 @@ class BalanceRun {
   // Takes the leases and the first counts. Returns a refusal if another run holds a lease.
   awaitable<std::optional<HttpResponse>> start() {
     for (Node& node : nodes_) {
-      auto counting = run_balance_step(call_.control, node.member, step_);
-      const BalanceAnswer answer = co_await std::move(counting);
+      const BalanceAnswer answer = co_await run_balance_step(call_.control, node.member, step_);
       if (answer.state == State::in_other_run) {
         co_return refuse(409, member_label(call_.control->members(), answer.other_run_from) +
                                   " is already balancing the clients; wait until that run ends");
@@ -128,10 +124,8 @@ class BalanceRun {
       is_even_ = verdict == BalancePlan::Verdict::even;
       failure_ = balance_failure_of(verdict);
       if (verdict != BalancePlan::Verdict::disconnect || is_dry()) break;
-      auto disconnecting = disconnect_round();
-      co_await std::move(disconnecting);
-      auto waiting = await_reconnects();
-      co_await std::move(waiting);
+      co_await disconnect_round();
+      co_await await_reconnects();
     }
     if (is_dry()) co_return;
     log(Severity::notice, "clients_balanced",
@@ -148,8 +142,7 @@ class BalanceRun {
         Node& node = *accepting_[index];
         BalanceStep step = step_;
         step.disconnect = shares[index];
-        auto disconnecting = run_balance_step(call_.control, node.member, step);
-        const BalanceAnswer answer = co_await std::move(disconnecting);
+        const BalanceAnswer answer = co_await run_balance_step(call_.control, node.member, step);
         check_answer(node, answer);
         plan_.note_disconnected(answer.disconnected.size());
         node.disconnected += answer.disconnected.size();
@@ -157,8 +150,7 @@ class BalanceRun {
       }
       // A round begins with a disconnect, so the last one of this round needs its full interval.
       const unsigned interval = plan_.is_round_over() ? 50 / rate_ : 0;
-      auto moment = Patience::pause(std::max(balance_step_moments, interval));
-      co_await std::move(moment);
+      co_await Patience::pause(std::max(balance_step_moments, interval));
     }
   }
 
@@ -170,16 +162,15 @@ class BalanceRun {
         BalanceStep step = step_;
         while (node->told < moved_.size() && step.moved.size() < moved_per_step_max)
           step.moved.push_back(moved_[node->told++]);
-        auto counting = run_balance_step(call_.control, node->member, std::move(step));
-        const BalanceAnswer answer = co_await std::move(counting);
+        const BalanceAnswer answer =
+            co_await run_balance_step(call_.control, node->member, std::move(step));
         check_answer(*node, answer);
         node->counts = answer.counts;
         if (answer.state == State::unreachable || answer.state == State::in_other_run)
           node->counts.reset();
       }
       if (!goes_on() || plan_.missing(counts()) == 0 || patience.over()) co_return;
-      auto moment = Patience::pause(balance_step_moments);
-      co_await std::move(moment);
+      co_await Patience::pause(balance_step_moments);
     }
   }
 
@@ -231,8 +222,7 @@ Answer balance_clients(Call call) {
   if (const auto status = call.control->replication(); status && !status->has_majority)
     co_return refuse(503, minority_problem(*status));
   BalanceRun run{std::move(call), static_cast<std::uint32_t>(*rate), *is_dry};
-  Answer running = run.run();
-  HttpResponse response = co_await std::move(running);
+  HttpResponse response = co_await run.run();
   co_return response;
 }
 

@@ -3,9 +3,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/calls/all_nodes.hpp"
 #include "broker/calls/ask.hpp"
-#include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
@@ -33,8 +33,7 @@ awaitable<Checksums> disconnect_cheapest(Control* control, std::uint64_t count) 
       return chosen;
     };
     const auto shard = static_cast<std::uint16_t>((first + turn) % shards);
-    auto asking = ask<Checksums>(control, shard, std::move(question));
-    const Checksums moved = co_await std::move(asking);
+    const Checksums moved = co_await ask<Checksums>(control, shard, std::move(question));
     done.insert(done.end(), moved.begin(), moved.end());
   }
   co_return done;
@@ -49,8 +48,7 @@ awaitable<ClientCounts> count_own_clients(Control* control, StoreMillis since) {
       add_client_counts(core.front(), core.settings().fleet, since, *moved, sum);
       return sum;
     };
-    auto asking = ask<ClientCounts>(control, shard, std::move(question));
-    counts = co_await std::move(asking);
+    counts = co_await ask<ClientCounts>(control, shard, std::move(question));
   }
   co_return counts;
 }
@@ -77,8 +75,7 @@ awaitable<BalanceAnswer> run_own_balance_step(Control* control, BalanceStep step
         count_own_clients(control, step.run == 0 ? control->store_now() : lease.began_at);
     answer.counts = co_await std::move(counting);
   } else if (answer.state == State::accepting) {
-    auto disconnecting = disconnect_cheapest(control, step.disconnect);
-    answer.disconnected = co_await std::move(disconnecting);
+    answer.disconnected = co_await disconnect_cheapest(control, step.disconnect);
   }
   co_return answer;
 }
@@ -88,18 +85,16 @@ awaitable<BalanceAnswer> run_own_balance_step(Control* control, BalanceStep step
 awaitable<BalanceAnswer> run_balance_step(Control* control, MemberFacts member, BalanceStep step) {
   BalanceAnswer answer;
   if (member.state == "self") {
-    auto running = run_own_balance_step(control, step);
-    answer = co_await std::move(running);
+    answer = co_await run_own_balance_step(control, step);
   } else if (member.linked) {
     const Json request{{"run", step.run},
                        {"from", step.from},
                        {"disconnect", step.disconnect},
                        {"is_last", step.is_last},
                        {"moved", step.moved}};
-    auto calling = call_node(
+    const HttpResponse response = co_await call_node(
         control, member.number,
         make_request("POST", "/v1/internal/balance", dump(request), balance_step_seconds));
-    const HttpResponse response = co_await std::move(calling);
     const Json body = parse_json(response.body).value_or(Json{});
     if (response.status != 200 || !body.is_object()) co_return answer;
     const auto count = [&body](const char* name) { return body.value(name, std::uint64_t{0}); };
@@ -119,8 +114,7 @@ Answer answer_balance_peer(Call call) {
                          request.value("from", std::uint16_t{0}),
                          request.value("disconnect", std::uint64_t{0}),
                          request.value("is_last", false), request.value("moved", Checksums{})};
-  auto running = run_own_balance_step(call.control, step);
-  const BalanceAnswer answer = co_await std::move(running);
+  const BalanceAnswer answer = co_await run_own_balance_step(call.control, step);
   const Json body{{"state", static_cast<unsigned>(answer.state)},
                   {"connections", answer.counts.connections},
                   {"movable", answer.counts.movable},

@@ -87,14 +87,12 @@ awaitable<void> name_memory_users(Control* control, NodeFacts* facts) {
   if (problem == facts->problems.end()) co_return;
   const auto users = std::make_shared<MemoryUsers>();
   LaneScanner of_lane = [users](const LaneState& lane) { return add_lane_memory(lane, *users); };
-  auto visiting = visit_led_lanes(control, std::move(of_lane));
-  co_await std::move(visiting);
+  co_await visit_led_lanes(control, std::move(of_lane));
   for (std::uint16_t shard = 0; shard < control->shards(); ++shard) {
     std::function<void(ShardCore&)> of_shard = [users](ShardCore& core) {
       add_shard_memory(core, *users);
     };
-    auto adding = control->run(shard, std::move(of_shard));
-    co_await std::move(adding);
+    co_await control->run(shard, std::move(of_shard));
   }
   *problem += describe_memory_users(*users, facts->memory_used);
 }

@@ -5,10 +5,10 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/calls/all_nodes.hpp"
 #include "broker/calls/control.hpp"
 #include "broker/calls/replication_facts.hpp"
-#include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/net/http/json_text.hpp"
 #include "broker/session/leader/record_set.hpp"
 #include "storage/base/log.hpp"
@@ -26,8 +26,7 @@ awaitable<bool> await_gone(Control* control, std::uint16_t number, Patience pati
     const auto member = std::ranges::find(members, number, &MemberFacts::number);
     if (member == members.end() || member->details.is_removed) co_return true;
     if (patience.over()) co_return false;
-    auto moment = Patience::pause();
-    co_await std::move(moment);
+    co_await Patience::pause();
   }
 }
 
@@ -140,9 +139,8 @@ Answer forget_node(Call call) {
   const auto forced = flag_parameter(call.request.query, "force");
   if (!forced) co_return refuse(forced.error());
   if (status) {
-    Answer forgetting =
-        forget_replica(call, static_cast<std::uint16_t>(wanted), std::move(*status), *forced);
-    co_return co_await std::move(forgetting);
+    co_return co_await forget_replica(call, static_cast<std::uint16_t>(wanted), std::move(*status),
+                                      *forced);
   }
   const auto seen = std::ranges::count_if(members, &MemberFacts::is_reachable);
   const auto away = std::ranges::count(members, "left", &MemberFacts::state);  // In good order.
@@ -156,9 +154,8 @@ Answer forget_node(Call call) {
   }
   const auto writer = std::ranges::find_if(members, &MemberFacts::writes_directory);
   if (writer != members.end() && writer->state != "self" && writer != lost) {
-    auto calling = call_node(call.control, writer->number, call.request,
-                             ", which assigns the lanes, is unreachable");
-    HttpResponse response = co_await std::move(calling);
+    HttpResponse response = co_await call_node(call.control, writer->number, call.request,
+                                               ", which assigns the lanes, is unreachable");
     if (response.status == 200) {
       auto waiting = await_gone(call.control, lost->number, Patience{call.request, gone_seconds});
       co_await std::move(waiting);
@@ -186,12 +183,10 @@ Answer retire_node(Call call) {
   HttpResponse drain;  // The member starts its retirement, and responds as GET /v1/drain.
   if (member->state == "self") {
     call.control->lanes()->retire();
-    Answer asking = get_drain(call);
-    drain = co_await std::move(asking);
+    drain = co_await get_drain(call);
     if (call.request.passed_on) co_return drain;
   } else {
-    auto calling = call_node(call.control, number, call.request, " did not answer; try again");
-    drain = co_await std::move(calling);
+    drain = co_await call_node(call.control, number, call.request, " did not answer; try again");
   }
   if (drain.status != 200) co_return drain;
   Json progress = parse_json(drain.body).value_or(Json::object());
@@ -204,8 +199,7 @@ Answer retire_node(Call call) {
       status || writer->state == "self") {
     call.control->give_up_member(number, false);
   } else {
-    auto calling = call_node(call.control, writer->number, call.request);
-    drain = co_await std::move(calling);
+    drain = co_await call_node(call.control, writer->number, call.request);
   }
   auto waiting = await_gone(call.control, number, Patience{call.request, gone_seconds + 2});
   const bool is_gone = co_await std::move(waiting);
@@ -239,8 +233,7 @@ Answer restart_lost_lanes(Call call) {
     while (call.control->replication().value_or(*status).groups[each.lane].leader == 0) {
       if (patience.over())
         co_return refuse(503, "not all lanes have a leader yet; see naru nodes, and try again");
-      auto moment = Patience::pause();
-      co_await std::move(moment);
+      co_await Patience::pause();
     }
   }
   co_return reply(stuck_json(status->stuck));

@@ -4,11 +4,11 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/calls/all_nodes.hpp"
 #include "broker/calls/control.hpp"
 #include "broker/calls/lane_control.hpp"
 #include "broker/calls/member_facts.hpp"
-#include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/net/http/json_text.hpp"
 #include "cluster/lanes/directory.hpp"
 #include "cluster/lanes/replica_plan.hpp"
@@ -32,8 +32,8 @@ std::string obstacle_of(const MemberFacts& member) {
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
 awaitable<bool> is_resting(Control* control, MemberFacts member) {
   if (member.state == "self") co_return control->lanes()->moving().waiting == 0;
-  auto calling = call_node(control, member.number, make_request("GET", "/v1/lanes/moves"));
-  const HttpResponse response = co_await std::move(calling);
+  const HttpResponse response =
+      co_await call_node(control, member.number, make_request("GET", "/v1/lanes/moves"));
   const auto json = response.status == 200 ? parse_json(response.body) : std::nullopt;
   co_return json && json->is_object() && json->value("waiting", 1) == 0;
 }
@@ -52,8 +52,7 @@ Answer upgrade_cluster(Call call) {
   for (const MemberFacts& member : members) {
     if (const std::string obstacle = obstacle_of(member); !obstacle.empty())
       co_return refuse(409, obstacle);
-    auto asking = is_resting(call.control, member);
-    const bool rests = co_await std::move(asking);
+    const bool rests = co_await is_resting(call.control, member);
     if (!rests) {
       co_return refuse(409,
                        member_label(member) +
@@ -68,9 +67,8 @@ Answer upgrade_cluster(Call call) {
   if (writer == members.end() || call.request.passed_on) {
     co_return refuse(421, "the nodes do not yet agree on the lane leaders; try again in a moment");
   }
-  auto calling = call_node(call.control, writer->number, call.request,
-                           " did not answer, perhaps because it is restarting; see naru nodes");
-  co_return co_await std::move(calling);
+  co_return co_await call_node(call.control, writer->number, call.request,
+                               " did not answer, perhaps because it is restarting; see naru nodes");
 }
 
 }  // namespace naru::broker

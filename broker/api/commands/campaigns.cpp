@@ -6,19 +6,19 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/ask.hpp"
-#include "broker/services/commands/command_request.hpp"
-#include "broker/calls/control.hpp"
 #include "broker/api/call/memory_check.hpp"
 #include "broker/api/call/request_caller.hpp"
+#include "broker/api/commands/command_routes.hpp"
+#include "broker/api/commands/rollout_routes.hpp"
+#include "broker/api/devices/unknown_names.hpp"
+#include "broker/calls/ask.hpp"
+#include "broker/calls/control.hpp"
 #include "broker/services/campaigns/campaign_progress.hpp"
 #include "broker/services/campaigns/campaign_runner.hpp"
-#include "broker/api/commands/command_routes.hpp"
-#include "broker/services/commands/queued_reason.hpp"
 #include "broker/services/campaigns/rollout_calls.hpp"
-#include "broker/api/commands/rollout_routes.hpp"
+#include "broker/services/commands/command_request.hpp"
+#include "broker/services/commands/queued_reason.hpp"
 #include "broker/services/devices/device_filter.hpp"
-#include "broker/api/devices/unknown_names.hpp"
 #include "broker/session/leader/command_quota.hpp"
 #include "broker/session/leader/record_set.hpp"
 #include "broker/shard/shard_core.hpp"
@@ -41,12 +41,10 @@ Answer answer_with_totals(const Call* call, Campaign campaign) {
   Control* const control = call->control;
   CommandCounts counts;
   if (campaign.ended_at == 0 || can_get_late_results(campaign)) {
-    auto counting = count_commands(control, campaign.command_id());
-    counts = co_await std::move(counting);
+    counts = co_await count_commands(control, campaign.command_id());
     if (counts.gaps.lanes.none()) campaign.use_counts(std::move(counts.by_state));
   }
-  auto judging = call->campaigns->with_present_health(std::move(campaign));
-  campaign = co_await std::move(judging);
+  campaign = co_await call->campaigns->with_present_health(std::move(campaign));
   Json body = campaign_json(campaign, control->wall());
   counts.gaps.add_to(body);
   co_return reply(body);
@@ -55,16 +53,16 @@ Answer answer_with_totals(const Call* call, Campaign campaign) {
 // Returns the members of the answer that point to likely mistakes in the request.
 awaitable<Json> find_slips(Control* control, const CampaignRequest* request) {
   Json slips = Json::object();
-  auto checking = find_unknown_devices(control, request->devices);
-  const std::optional<std::vector<Bytes>> unknown = co_await std::move(checking);
+  const std::optional<std::vector<Bytes>> unknown =
+      co_await find_unknown_devices(control, request->devices);
   if (!unknown || !unknown->empty()) slips["unknown_devices"] = unknown ? Json(*unknown) : Json{};
   const CampaignPlan& plan = request->plan;
   constexpr WallMillis start_tolerance = 60'000;
   if (plan.start_at != 0 && plan.start_at + start_tolerance < control->wall())
     slips["warnings"].push_back("start_at is in the past, so the campaign starts at once");
   const Bytes pattern = plan.pattern.empty() ? Bytes{"*"} : plan.pattern;
-  auto checking_where = warn_of_unknown_names(control, "where", plan.where, pattern);
-  const std::vector<Bytes> of_where = co_await std::move(checking_where);
+  const std::vector<Bytes> of_where =
+      co_await warn_of_unknown_names(control, "where", plan.where, pattern);
   for (const Bytes& warning : of_where) slips["warnings"].push_back(warning);
   const CommandRequest command = parse_command(plan.command).value();
   Campaign named;
@@ -72,8 +70,7 @@ awaitable<Json> find_slips(Control* control, const CampaignRequest* request) {
   Question<Bytes> question = [name = command.name, id = named.command_id()](ShardCore& core) {
     return warn_of_job_id(core, name, id);
   };
-  auto checking_id = ask<Bytes>(control, 0, std::move(question));
-  const Bytes of_id = co_await std::move(checking_id);
+  const Bytes of_id = co_await ask<Bytes>(control, 0, std::move(question));
   if (!of_id.empty()) slips["warnings"].push_back(of_id);
   if (request->rollout) {
     const Bytes& healthy = request->rollout->healthy;
@@ -85,14 +82,14 @@ awaitable<Json> find_slips(Control* control, const CampaignRequest* request) {
         slips["warnings"].push_back(
             "no device reports firmware, so without healthy a fallback is not noticed");
     }
-    auto checking_health = warn_of_unknown_names(control, "healthy", healthy, pattern);
-    const std::vector<Bytes> of_health = co_await std::move(checking_health);
+    const std::vector<Bytes> of_health =
+        co_await warn_of_unknown_names(control, "healthy", healthy, pattern);
     for (const Bytes& warning : of_health) slips["warnings"].push_back(warning);
   }
   const std::optional<CommandGuard>& guard = command.guard;
   if (!guard) co_return slips;
-  auto checking_guard = warn_of_unknown_names(control, "guard", guard->condition, pattern);
-  const std::vector<Bytes> of_guard = co_await std::move(checking_guard);
+  const std::vector<Bytes> of_guard =
+      co_await warn_of_unknown_names(control, "guard", guard->condition, pattern);
   for (const Bytes& warning : of_guard) slips["warnings"].push_back(warning);
   co_return slips;
 }
@@ -117,8 +114,8 @@ awaitable<std::optional<std::vector<Bytes>>> devices_of_request(const Call* call
   if (plan.pattern.empty()) co_return request->devices;
   std::optional<std::vector<Bytes>> kept = call->campaigns->selections().find(request->selection);
   if (kept) co_return kept;
-  auto selecting = select_devices(call->control, plan.pattern, plan.where, campaign_devices_max);
-  std::optional<DeviceSelection> selection = co_await std::move(selecting);
+  std::optional<DeviceSelection> selection =
+      co_await select_devices(call->control, plan.pattern, plan.where, campaign_devices_max);
   if (!selection) co_return std::nullopt;
   if (selection->left_out) (*slips)["left_out"] = *selection->left_out;
   co_return std::move(selection->ids);
@@ -197,8 +194,7 @@ awaitable<Bytes> check_ledger_room(Control* control, const std::vector<Campaign>
 
 // The commands of an earlier campaign can outlast its record, and would pass for the new one's.
 awaitable<std::optional<HttpResponse>> refuse_used_id(Control* control, const Campaign* campaign) {
-  auto counting = count_commands(control, campaign->command_id());
-  const CommandCounts counts = co_await std::move(counting);
+  const CommandCounts counts = co_await count_commands(control, campaign->command_id());
   // A list of devices can start while a lane is unavailable.
   if (counts.by_state == CommandCounts{}.by_state) co_return std::nullopt;
   co_return refuse(409, "devices still have commands with the id '" + campaign->command_id() +
@@ -210,8 +206,7 @@ awaitable<std::optional<Bytes>> choose_campaign_id(const Call* call, const Campa
                                                    CommandSender sender) {
   if (request->id.empty()) co_return new_command_id();
   if (!sender.is_limited) co_return request->id;
-  auto reading = read_campaign(call->control, request->id);
-  const std::optional<Campaign> earlier = co_await std::move(reading);
+  const std::optional<Campaign> earlier = co_await read_campaign(call->control, request->id);
   if (!earlier) co_return std::nullopt;
   if (earlier->digest == campaign_digest(*request) &&
       may_have_sent_earlier(call->request, earlier->sender))
@@ -224,13 +219,12 @@ awaitable<std::optional<Bytes>> choose_campaign_id(const Call* call, const Campa
 Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices, Json slips) {
   if (auto refusal = refuse_without_memory(*call.control, "a campaign"))
     co_return std::move(*refusal);
-  auto peeking = peek_campaigns(call.control);
-  const std::optional<StoredCampaigns> stored = co_await std::move(peeking);
+  const std::optional<StoredCampaigns> stored = co_await peek_campaigns(call.control);
   if (!stored) co_return not_committed();
   if (auto refusal = refuse_further_campaign(stored->campaigns, campaign))
     co_return std::move(*refusal);
-  auto measuring = check_ledger_room(call.control, &stored->campaigns, &campaign, devices.size());
-  const Bytes no_room = co_await std::move(measuring);
+  const Bytes no_room =
+      co_await check_ledger_room(call.control, &stored->campaigns, &campaign, devices.size());
   if (!no_room.empty()) co_return refuse(409, "with this campaign, " + no_room);
   if (campaign.plan.rate != 0 && devices.size() * 1000 / campaign.plan.rate > stored->retention) {
     co_return refuse(409,
@@ -238,31 +232,26 @@ Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices, 
                      "the last command is sent; raise one of the two");
   }
   campaign.created_at = call.control->wall();
-  auto starting = start_campaign(call.control, &campaign, std::move(devices));
-  const bool is_stored = co_await std::move(starting);
+  const bool is_stored = co_await start_campaign(call.control, &campaign, std::move(devices));
   if (!is_stored) co_return not_committed();
   call.campaigns->wake();
   co_return reply_with_new(campaign, slips, 201);
 }
 
 Answer create_campaign(Call call, Campaign campaign, CampaignRequest request) {
-  auto resolving = refuse_unknown_zones(call.control, request.plan.where);
-  std::optional<HttpResponse> refusal = co_await std::move(resolving);
+  std::optional<HttpResponse> refusal =
+      co_await refuse_unknown_zones(call.control, request.plan.where);
   if (refusal) co_return std::move(*refusal);
   if (!request.id.empty()) {
-    auto looking = refuse_used_id(call.control, &campaign);
-    refusal = co_await std::move(looking);
+    refusal = co_await refuse_used_id(call.control, &campaign);
     if (refusal) co_return std::move(*refusal);
   }
-  auto completing = resolve_rollout(&call, &request);
-  refusal = co_await std::move(completing);
+  refusal = co_await resolve_rollout(&call, &request);
   if (refusal) co_return std::move(*refusal);
   campaign.plan = request.plan;
-  auto checking = find_slips(call.control, &request);
-  Json slips = co_await std::move(checking);
+  Json slips = co_await find_slips(call.control, &request);
   add_token_warning(slips, request.plan, campaign.sender, call.control->wall());
-  auto selecting = devices_of_request(&call, &request, &slips);
-  std::optional<std::vector<Bytes>> devices = co_await std::move(selecting);
+  std::optional<std::vector<Bytes>> devices = co_await devices_of_request(&call, &request, &slips);
   if (!devices) co_return lane_unreachable();
   if (devices->size() > campaign_devices_max)
     co_return refuse(413, "a campaign can reach at most 1,500,000 devices; narrow it");
@@ -271,8 +260,7 @@ Answer create_campaign(Call call, Campaign campaign, CampaignRequest request) {
                      "the selection has changed since the dry run, and nothing was sent; review it "
                      "again");
   }
-  auto comparing = refuse_undone_rollout(call.control, &request, &*devices);
-  refusal = co_await std::move(comparing);
+  refusal = co_await refuse_undone_rollout(call.control, &request, &*devices);
   if (refusal) co_return std::move(*refusal);
   if (request.rollout) campaign.rollout = Rollout::begin(*request.rollout, devices->size());
   if (request.is_dry_run)
@@ -281,9 +269,8 @@ Answer create_campaign(Call call, Campaign campaign, CampaignRequest request) {
   // So that a stage is no block of similar ids.
   if (request.rollout && !request.plan.pattern.empty())
     std::ranges::shuffle(*devices, std::mt19937_64{call.control->wall()});
-  Answer storing =
-      store_campaign(std::move(call), std::move(campaign), std::move(*devices), std::move(slips));
-  HttpResponse response = co_await std::move(storing);
+  HttpResponse response = co_await store_campaign(std::move(call), std::move(campaign),
+                                                  std::move(*devices), std::move(slips));
   co_return response;
 }
 
@@ -315,8 +302,7 @@ HttpResponse no_such_campaign(const Bytes& id) {
 
 awaitable<std::optional<HttpResponse>> resolve_chosen_campaign(Call* call) {
   if (!finds_by_chosen_id(call->request)) co_return std::nullopt;
-  auto peeking = peek_campaigns(call->control);
-  const std::optional<StoredCampaigns> stored = co_await std::move(peeking);
+  const std::optional<StoredCampaigns> stored = co_await peek_campaigns(call->control);
   if (!stored) co_return not_committed();
   Bytes& id = call->request.path[2];
   std::vector<ChosenIdMatch> matches;
@@ -334,39 +320,34 @@ Answer post_campaign(Call call) {
   auto request = parse_campaign(call.request.body);
   if (!request) co_return refuse(request.error());
   const CommandSender sender = caller_of(call.request).sender;
-  auto choosing = choose_campaign_id(&call, &*request, sender);
-  const std::optional<Bytes> id = co_await std::move(choosing);
+  const std::optional<Bytes> id = co_await choose_campaign_id(&call, &*request, sender);
   if (!id) co_return not_committed();
   std::shared_ptr<void> lock = call.campaigns->try_lock(*id);
   for (const Patience patience{call.request, campaign_wait_seconds}; !lock;) {
     if (patience.over()) co_return refuse(503, "the campaign is still being prepared; try again");
-    auto pausing = Patience::pause();
-    co_await std::move(pausing);
+    co_await Patience::pause();
     lock = call.campaigns->try_lock(*id);
   }
-  auto reading = read_campaign(call.control, *id);
-  std::optional<Campaign> campaign = co_await std::move(reading);
+  std::optional<Campaign> campaign = co_await read_campaign(call.control, *id);
   if (!campaign) co_return not_committed();
   const Bytes digest = campaign_digest(*request);
   if (campaign->version != 0 && campaign->digest != digest) {
     co_return refuse(409, "the id '" + campaign->id + "' is already used by another campaign");
   }
   if (campaign->stage != Campaign::Stage::preparing) {
-    Answer repeating = answer_with_totals(&call, std::move(*campaign));
-    HttpResponse response = co_await std::move(repeating);
+    HttpResponse response = co_await answer_with_totals(&call, std::move(*campaign));
     co_return response;
   }
   campaign->digest = digest;
   campaign->sender = sender;
-  Answer creating = create_campaign(std::move(call), std::move(*campaign), std::move(*request));
-  HttpResponse response = co_await std::move(creating);
+  HttpResponse response =
+      co_await create_campaign(std::move(call), std::move(*campaign), std::move(*request));
   co_return response;
 }
 
 // GET /v1/campaigns
 Answer list_campaigns(Call call) {
-  auto peeking = peek_campaigns(call.control);
-  const std::optional<StoredCampaigns> stored = co_await std::move(peeking);
+  const std::optional<StoredCampaigns> stored = co_await peek_campaigns(call.control);
   if (!stored) co_return not_committed();
   Json body;
   Json& list = body["campaigns"] = Json::array();
@@ -377,40 +358,33 @@ Answer list_campaigns(Call call) {
 
 // GET /v1/campaigns/ID
 Answer get_campaign(Call call) {
-  auto resolving = resolve_chosen_campaign(&call);
-  std::optional<HttpResponse> refusal = co_await std::move(resolving);
+  std::optional<HttpResponse> refusal = co_await resolve_chosen_campaign(&call);
   if (refusal) co_return std::move(*refusal);
-  auto reading = read_campaign(call.control, call.request.path[2]);
-  std::optional<Campaign> campaign = co_await std::move(reading);
+  std::optional<Campaign> campaign = co_await read_campaign(call.control, call.request.path[2]);
   if (!campaign) co_return not_committed();
   if (campaign->version == 0) co_return no_such_campaign(campaign->id);
-  Answer answering = answer_with_totals(&call, std::move(*campaign));
-  HttpResponse response = co_await std::move(answering);
+  HttpResponse response = co_await answer_with_totals(&call, std::move(*campaign));
   co_return response;
 }
 
 // DELETE /v1/campaigns/ID
 Answer cancel_campaign(Call call) {
-  auto resolving = resolve_chosen_campaign(&call);
-  std::optional<HttpResponse> refusal = co_await std::move(resolving);
+  std::optional<HttpResponse> refusal = co_await resolve_chosen_campaign(&call);
   if (refusal) co_return std::move(*refusal);
   bool is_cancelled = false;
   // The runner's own writes can come between the read and the write.
   for (const Patience patience{call.request, campaign_wait_seconds}; !patience.over();) {
-    auto reading = read_campaign(call.control, call.request.path[2]);
-    std::optional<Campaign> campaign = co_await std::move(reading);
+    std::optional<Campaign> campaign = co_await read_campaign(call.control, call.request.path[2]);
     if (!campaign) co_return not_committed();
     if (campaign->version == 0) co_return no_such_campaign(campaign->id);
     const Json json = campaign_json(*campaign, call.control->wall());
     is_cancelled = campaign->stage == Campaign::Stage::cancelled;
     if (is_cancelled) {
       if (is_withdrawn(*campaign)) {
-        Answer answering = answer_with_totals(&call, std::move(*campaign));
-        HttpResponse response = co_await std::move(answering);
+        HttpResponse response = co_await answer_with_totals(&call, std::move(*campaign));
         co_return response;
       }
-      auto pausing = Patience::pause();
-      co_await std::move(pausing);
+      co_await Patience::pause();
       continue;
     }
     if (!campaign->can_be_cancelled()) {
@@ -418,8 +392,7 @@ Answer cancel_campaign(Call call) {
                        "the campaign cannot be cancelled, it is " + json.at("state").get<Bytes>());
     }
     campaign->stage = Campaign::Stage::cancelled;
-    auto writing = write_campaign(call.control, &*campaign);
-    is_cancelled = co_await std::move(writing);
+    is_cancelled = co_await write_campaign(call.control, &*campaign);
     call.campaigns->wake();
   }
   if (!is_cancelled) co_return not_committed();
@@ -442,11 +415,9 @@ Answer list_campaign_results(Call call) {
   const Bytes health = text_parameter(call.request.query, "health");
   if (!health.empty() && std::ranges::count(rollout_health_names, health) == 0)
     co_return refuse(400, "health must be a column of a stage, such as unhealthy or silent");
-  auto resolving = resolve_chosen_campaign(&call);
-  std::optional<HttpResponse> refusal = co_await std::move(resolving);
+  std::optional<HttpResponse> refusal = co_await resolve_chosen_campaign(&call);
   if (refusal) co_return std::move(*refusal);
-  auto reading = read_campaign(call.control, call.request.path[2]);
-  std::optional<Campaign> campaign = co_await std::move(reading);
+  std::optional<Campaign> campaign = co_await read_campaign(call.control, call.request.path[2]);
   if (!campaign) co_return not_committed();
   if (campaign->version == 0) co_return no_such_campaign(campaign->id);
   if (!health.empty() && !campaign->rollout)
@@ -457,17 +428,16 @@ Answer list_campaign_results(Call call) {
   Json& list = body["results"] = Json::array();
   const auto wants_more = [&] { return place < campaign->devices && list.size() < *limit; };
   for (std::size_t reads = 0; reads < reads_per_page && wants_more(); ++reads) {
-    auto listing = read_campaign_devices(call.control, campaign->id, place, results_per_read);
-    const std::optional<std::vector<Bytes>> devices = co_await std::move(listing);
+    const std::optional<std::vector<Bytes>> devices =
+        co_await read_campaign_devices(call.control, campaign->id, place, results_per_read);
     if (!devices) co_return not_committed();
     CommandBatch batch{CommandBatch::Action::read, campaign->command_id(), {}, *devices};
-    auto applying = apply_batch(call.control, std::move(batch));
-    const std::optional<CommandOutcomes> outcomes = co_await std::move(applying);
+    const std::optional<CommandOutcomes> outcomes =
+        co_await apply_batch(call.control, std::move(batch));
     if (!outcomes) co_return lane_unreachable();
     std::optional<JudgedDevices> judged;
     if (campaign->rollout) {
-      auto judging = judge_devices(call.control, &*campaign, place, *devices, Judging::reasons);
-      judged = co_await std::move(judging);
+      judged = co_await judge_devices(call.control, &*campaign, place, *devices, Judging::reasons);
       if (!judged) co_return lane_unreachable();
     }
     for (std::size_t i = 0; i < devices->size() && wants_more(); ++i, ++place) {

@@ -4,10 +4,10 @@
 // node does the waiting, so a wait outlasts a change of the lane's leader.
 #include <nlohmann/json.hpp>
 
-#include "broker/services/commands/command_request.hpp"
-#include "broker/calls/lane_calls.hpp"
 #include "broker/api/call/request_caller.hpp"
 #include "broker/api/commands/command_routes.hpp"
+#include "broker/calls/lane_calls.hpp"
+#include "broker/services/commands/command_request.hpp"
 #include "broker/session/command/ledger.hpp"
 
 namespace naru::broker {
@@ -80,14 +80,12 @@ Answer await_final_state(Call call, HttpResponse accepted) {
   while (command && !is_final(*command) && !patience.over()) {
     Call poll = next_state_call(call, *command);
     poll.request.abandoned = [patience] { return patience.over(); };
-    Answer polling = call_lane(std::move(poll), call.request.path[2], get_command);
-    HttpResponse response = co_await std::move(polling);
+    HttpResponse response = co_await call_lane(std::move(poll), call.request.path[2], get_command);
     if (response.status == 200) {
       accepted.body = std::move(response.body);
       command = parse_json(accepted.body);
     } else {  // The lane may be changing its leader.
-      auto pausing = Patience::pause();
-      co_await std::move(pausing);
+      co_await Patience::pause();
     }
   }
   co_return warn_of_cut_expiry(call.request, std::move(accepted));

@@ -5,14 +5,14 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/call/list_page.hpp"
+#include "broker/api/commands/command_routes.hpp"
 #include "broker/calls/all_nodes.hpp"
 #include "broker/calls/ask.hpp"
 #include "broker/calls/lane_calls.hpp"
-#include "broker/api/call/list_page.hpp"
 #include "broker/calls/query_times.hpp"
-#include "broker/services/campaigns/campaign_store.hpp"
-#include "broker/api/commands/command_routes.hpp"
 #include "broker/net/http/json_text.hpp"
+#include "broker/services/campaigns/campaign_store.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/time_text.hpp"
@@ -55,8 +55,7 @@ Json held_on_shard(ShardCore& core) {
 awaitable<std::vector<Campaign>> find_held_campaigns(Control* control) {
   std::vector<Campaign> held;
   if (control->home_elsewhere(RecordSet::key) != 0) co_return held;
-  auto peeking = peek_campaigns(control);
-  std::optional<StoredCampaigns> stored = co_await std::move(peeking);
+  std::optional<StoredCampaigns> stored = co_await peek_campaigns(control);
   if (stored) held = std::move(stored->campaigns);
   std::erase_if(held, [](const Campaign& each) { return each.stage != Campaign::Stage::held; });
   co_return held;
@@ -85,16 +84,13 @@ awaitable<std::optional<std::size_t>> decide_here(Control* control, bool release
         return !device.empty();
       };
   for (std::uint16_t shard = 0; shard < control->shards(); ++shard) {
-    auto committing = control->commit(shard, decide);
-    const bool is_committed = co_await std::move(committing);
+    const bool is_committed = co_await control->commit(shard, decide);
     if (!is_committed) co_return std::nullopt;
   }
-  auto finding = find_held_campaigns(control);
-  std::vector<Campaign> campaigns = co_await std::move(finding);
+  std::vector<Campaign> campaigns = co_await find_held_campaigns(control);
   for (Campaign& each : campaigns) {
     each.stage = releases ? Campaign::Stage::running : Campaign::Stage::cancelled;
-    auto writing = write_campaign(control, &each);
-    const bool is_written = co_await std::move(writing);
+    const bool is_written = co_await write_campaign(control, &each);
     if (!is_written) co_return std::nullopt;
     ++*count;
   }
@@ -132,16 +128,14 @@ awaitable<std::optional<HttpResponse>> refuse_slow_clock(const Call* call) {
 
 Answer decide_everywhere(Call call, bool releases) {
   if (releases && !is_local(call.request)) {
-    auto checking = refuse_slow_clock(&call);
-    std::optional<HttpResponse> refusal = co_await std::move(checking);
+    std::optional<HttpResponse> refusal = co_await refuse_slow_clock(&call);
     if (refusal) co_return std::move(*refusal);
   }
-  auto deciding = decide_here(call.control, releases);
-  const std::optional<std::size_t> own = co_await std::move(deciding);
+  const std::optional<std::size_t> own = co_await decide_here(call.control, releases);
   if (is_local(call.request)) co_return own ? reply(Json{{"count", *own}}) : not_committed();
   // A release also accepts the clock of a node that leads no lane.
-  auto asking = ask_others(call.control, make_request("POST", call.request.target));
-  const OtherNodes others = co_await std::move(asking);
+  const OtherNodes others =
+      co_await ask_others(call.control, make_request("POST", call.request.target));
   std::size_t count = own.value_or(0);
   for (const OtherNodes::Told& each : others.told)
     count += parse_json(each.body).value_or(Json::object()).value("count", std::size_t{0});
@@ -182,10 +176,8 @@ Answer add_clock_warning(Call call, HttpResponse held) {
 }
 
 Answer list_held_commands(Call call) {
-  auto asking = ask_all<Json>(call.control, held_on_shard);
-  std::vector<Json> parts = co_await std::move(asking);
-  auto finding = find_held_campaigns(call.control);
-  const std::vector<Campaign> campaigns = co_await std::move(finding);
+  std::vector<Json> parts = co_await ask_all<Json>(call.control, held_on_shard);
+  const std::vector<Campaign> campaigns = co_await find_held_campaigns(call.control);
   for (const Campaign& each : campaigns) parts.push_back(held_campaign_part(each));
   co_return reply(merge_held_commands(parts, call.request.query));
 }

@@ -8,14 +8,14 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/control.hpp"
-#include "broker/services/campaigns/campaign_runner.hpp"
 #include "broker/api/commands/command_routes.hpp"
+#include "broker/calls/control.hpp"
+#include "broker/records/record_mirror.hpp"
+#include "broker/services/campaigns/campaign_runner.hpp"
 #include "broker/services/campaigns/rollout_calls.hpp"
 #include "broker/services/campaigns/rollout_request.hpp"
 #include "broker/services/devices/device_filter.hpp"
 #include "broker/services/firmware/firmware_catalogue.hpp"
-#include "broker/records/record_mirror.hpp"
 
 namespace naru::broker {
 namespace {
@@ -26,8 +26,7 @@ awaitable<std::optional<HttpResponse>> resolve_firmware(const Call* call, Campai
                                                         FirmwareImage image) {
   if (call->firmware == nullptr)
     co_return refuse(409, "firmware is not turned on; set firmware_url on every node, and restart");
-  auto refreshing = call->mirror->refresh();
-  const bool is_current = co_await std::move(refreshing);
+  const bool is_current = co_await call->mirror->refresh();
   if (!is_current) co_return not_committed();
   const std::optional<FirmwareFile> file = find_firmware(*call->mirror->records(), image);
   if (!file || file->key.empty()) {
@@ -48,16 +47,15 @@ void inherit_guard(CampaignPlan& plan, const CampaignPlan& earlier) {
 }
 
 awaitable<std::optional<HttpResponse>> resolve_reached(Control* control, CampaignRequest* request) {
-  auto reading = read_campaign(control, request->reached_by);
-  std::optional<Campaign> earlier = co_await std::move(reading);
+  std::optional<Campaign> earlier = co_await read_campaign(control, request->reached_by);
   if (!earlier) co_return not_committed();
   const Bytes title = "campaign '" + earlier->id.substr(0, 80) + "'";
   if (earlier->version == 0) co_return refuse(409, "reached_by: there is no " + title);
   if (earlier->can_be_cancelled() && !request->is_dry_run)
     co_return refuse(409, "the " + title + " can reach further devices; cancel it first");
   if (request->firmware) inherit_guard(request->plan, earlier->plan);
-  auto finding = find_reached_devices(control, std::move(*earlier));
-  std::optional<std::vector<Bytes>> devices = co_await std::move(finding);
+  std::optional<std::vector<Bytes>> devices =
+      co_await find_reached_devices(control, std::move(*earlier));
   if (!devices) co_return not_committed();
   if (devices->empty() && !request->is_dry_run)
     co_return refuse(
@@ -67,14 +65,12 @@ awaitable<std::optional<HttpResponse>> resolve_reached(Control* control, Campaig
 }
 
 Answer change_pause(Call call, bool pauses) {
-  auto resolving = resolve_chosen_campaign(&call);
-  std::optional<HttpResponse> refusal = co_await std::move(resolving);
+  std::optional<HttpResponse> refusal = co_await resolve_chosen_campaign(&call);
   if (refusal) co_return std::move(*refusal);
   bool is_stored = false;
   // The runner's own writes can come between the read and the write.
   for (const Patience patience{call.request, pause_wait_seconds}; !patience.over();) {
-    auto reading = read_campaign(call.control, call.request.path[2]);
-    std::optional<Campaign> campaign = co_await std::move(reading);
+    std::optional<Campaign> campaign = co_await read_campaign(call.control, call.request.path[2]);
     if (!campaign) co_return not_committed();
     if (campaign->version == 0) co_return no_such_campaign(campaign->id);
     const Json json = campaign_json(*campaign, call.control->wall());
@@ -85,8 +81,7 @@ Answer change_pause(Call call, bool pauses) {
     Rollout& rollout = *campaign->rollout;
     // A rollout that halts again at once must not be resumed a second time.
     if (!is_stored && (pauses ? rollout.pause() : rollout.resume())) {
-      auto writing = write_rollout(call.control, &*campaign);
-      is_stored = co_await std::move(writing);
+      is_stored = co_await write_rollout(call.control, &*campaign);
       call.campaigns->wake();
       continue;
     }
@@ -94,8 +89,7 @@ Answer change_pause(Call call, bool pauses) {
     const bool is_waiting = pauses && call.control->wall() >= campaign->plan.start_at &&
                             rollout.followed != Rollout::all_followed;
     if (!is_waiting) co_return reply(json);
-    auto pausing = Patience::pause();
-    co_await std::move(pausing);
+    co_await Patience::pause();
   }
   if (!is_stored) co_return not_committed();
   co_return refuse(503,
@@ -108,16 +102,13 @@ Answer change_pause(Call call, bool pauses) {
 awaitable<std::optional<HttpResponse>> resolve_rollout(const Call* call, CampaignRequest* request) {
   std::optional<HttpResponse> refusal;
   if (request->rollout) {
-    auto checking = refuse_unknown_zones(call->control, request->rollout->healthy);
-    refusal = co_await std::move(checking);
+    refusal = co_await refuse_unknown_zones(call->control, request->rollout->healthy);
   }
   if (!refusal && request->firmware) {
-    auto resolving = resolve_firmware(call, &request->plan, *request->firmware);
-    refusal = co_await std::move(resolving);
+    refusal = co_await resolve_firmware(call, &request->plan, *request->firmware);
   }
   if (!refusal && !request->reached_by.empty()) {
-    auto resolving = resolve_reached(call->control, request);
-    refusal = co_await std::move(resolving);
+    refusal = co_await resolve_reached(call->control, request);
   }
   co_return refusal;
 }
@@ -126,8 +117,7 @@ awaitable<std::optional<HttpResponse>> refuse_undone_rollout(Control* control,
                                                              const CampaignRequest* request,
                                                              const std::vector<Bytes>* devices) {
   if (!request->firmware) co_return std::nullopt;
-  auto peeking = peek_campaigns(control);
-  const std::optional<StoredCampaigns> stored = co_await std::move(peeking);
+  const std::optional<StoredCampaigns> stored = co_await peek_campaigns(control);
   if (!stored) co_return not_committed();
   const std::unordered_set<BytesView> selected(devices->begin(), devices->end());
   for (const Campaign& earlier : stored->campaigns) {
@@ -136,8 +126,8 @@ awaitable<std::optional<HttpResponse>> refuse_undone_rollout(Control* control,
         image->name != request->firmware->name || image->version == request->firmware->version)
       continue;
     for (std::uint64_t place = earlier.sent; place < earlier.devices;) {
-      auto reading = read_campaign_devices(control, earlier.id, place, campaign_chunk_devices);
-      const std::optional<std::vector<Bytes>> pending = co_await std::move(reading);
+      const std::optional<std::vector<Bytes>> pending =
+          co_await read_campaign_devices(control, earlier.id, place, campaign_chunk_devices);
       if (!pending) co_return not_committed();
       place += pending->size();
       for (const Bytes& device : *pending) {

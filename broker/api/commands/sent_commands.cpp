@@ -8,9 +8,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/services/campaigns/campaign_runner.hpp"
 #include "broker/api/commands/command_routes.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/services/campaigns/campaign_runner.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {
@@ -48,8 +48,7 @@ struct StoppedCampaigns {
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
 awaitable<std::optional<StoppedCampaigns>> stop_campaigns_of(const Call* call, SenderFilter sender,
                                                              SenderRollouts rollouts) {
-  auto peeking = peek_campaigns(call->control);
-  std::optional<StoredCampaigns> stored = co_await std::move(peeking);
+  std::optional<StoredCampaigns> stored = co_await peek_campaigns(call->control);
   if (!stored) co_return std::nullopt;
   StoppedCampaigns stopped;
   for (Campaign& campaign : stored->campaigns) {
@@ -63,14 +62,12 @@ awaitable<std::optional<StoppedCampaigns>> stop_campaigns_of(const Call* call, S
           campaign.rollout->followed != Rollout::all_followed)
         stopped.spared.is_only_paused = false;
       if (is_changed) {
-        auto writing = write_rollout(call->control, &campaign);
-        is_stored = co_await std::move(writing);
+        is_stored = co_await write_rollout(call->control, &campaign);
       }
       stopped.paused += is_stored ? 1 : 0;
     } else {
       campaign.stage = Campaign::Stage::cancelled;
-      auto writing = write_campaign(call->control, &campaign);
-      is_stored = co_await std::move(writing);
+      is_stored = co_await write_campaign(call->control, &campaign);
       stopped.cancelled += is_stored ? 1 : 0;
     }
     stopped.is_stored = stopped.is_stored && is_stored;
@@ -91,13 +88,13 @@ awaitable<SenderCancellation> cancel_work_of(Call call, SenderFilter sender,
   SenderCancellation done;
   const std::function<bool()> never = [] { return false; };
   for (const Patience patience{never, sender_cancel_seconds}; !patience.over();) {
-    auto stopping = stop_campaigns_of(&call, sender, rollouts);
-    const std::optional<StoppedCampaigns> stopped = co_await std::move(stopping);
+    const std::optional<StoppedCampaigns> stopped =
+        co_await stop_campaigns_of(&call, sender, rollouts);
     if (!stopped) break;
     done.campaigns += stopped->cancelled;
     done.paused_rollouts = stopped->paused;
-    auto cancelling = count_sent_commands(call.control, sender, true, stopped->spared);
-    const SentCounts counts = co_await std::move(cancelling);
+    const SentCounts counts =
+        co_await count_sent_commands(call.control, sender, true, stopped->spared);
     done.commands += counts.cancelled;
     done.left = counts.kept;
     // A rollout cannot pause its commands while a lane is unreachable.
@@ -106,8 +103,7 @@ awaitable<SenderCancellation> cancel_work_of(Call call, SenderFilter sender,
       done.is_complete = counts.is_complete;
       break;
     }
-    auto pausing = Patience::pause();
-    co_await std::move(pausing);
+    co_await Patience::pause();
   }
   co_return done;
 }
@@ -125,8 +121,7 @@ Answer list_sender_commands(Call call) {
   if (!after || (!after->empty() && after->find('\0') == Bytes::npos))
     co_return refuse(400, "after must be the `next` of the previous page");
   SentQuery wanted{std::move(*sender), *is_open_only, *after, static_cast<std::size_t>(*limit)};
-  auto listing = list_sent_commands(call.control, std::move(wanted));
-  const std::optional<SentPage> page = co_await std::move(listing);
+  const std::optional<SentPage> page = co_await list_sent_commands(call.control, std::move(wanted));
   if (!page)
     co_return refuse(503, "a lane has no reachable leader; see naru status, and try again");
   Bytes body = R"({"commands":[)";
@@ -140,8 +135,7 @@ Answer list_sender_commands(Call call) {
 Answer cancel_sender_commands(Call call) {
   const auto sender = parse_sender_filter(call.request.query);
   if (!sender) co_return refuse(sender.error());
-  auto cancelling = cancel_work_of(call, *sender, SenderRollouts::cancel);
-  const SenderCancellation done = co_await std::move(cancelling);
+  const SenderCancellation done = co_await cancel_work_of(call, *sender, SenderRollouts::cancel);
   if (done.is_complete) co_return reply(done.to_json());
   co_return refuse(503, "cancelled " + std::to_string(done.commands) +
                             " commands, but not all lanes could store the change; see naru status, "

@@ -6,13 +6,13 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/ask.hpp"
 #include "broker/api/call/list_page.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/calls/page_budget.hpp"
-#include "broker/services/devices/position_list.hpp"
-#include "broker/services/devices/tag_calls.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/fleet/mapping/mapping.hpp"
+#include "broker/services/devices/position_list.hpp"
+#include "broker/services/devices/tag_calls.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "broker/text/take_until.hpp"
@@ -315,8 +315,7 @@ awaitable<Json> device_page(Control* control, std::uint16_t shard, DeviceQuery q
       page.offer_all();
       return page.finish();
     };
-    auto asking = ask<Json>(control, shard, std::move(question));
-    Json part = co_await std::move(asking);
+    Json part = co_await ask<Json>(control, shard, std::move(question));
     if (query.filter.selects_all()) co_return part;
     for (Json& each : part.at("devices")) {
       budget.add_entry(listing_bytes(each));

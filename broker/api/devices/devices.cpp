@@ -3,14 +3,14 @@
 // /v1/devices: presence, and each device's state.
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/ask.hpp"
-#include "broker/services/commands/command_request.hpp"
 #include "broker/api/call/list_pieces.hpp"
 #include "broker/api/devices/device_list.hpp"
 #include "broker/api/devices/device_routes.hpp"
-#include "broker/services/devices/position_list.hpp"
 #include "broker/api/devices/unknown_names.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
+#include "broker/services/commands/command_request.hpp"
+#include "broker/services/devices/position_list.hpp"
 
 namespace naru::broker {
 namespace {
@@ -25,8 +25,7 @@ Answer change_state(Control* control, Bytes device, StateChange change) {
     if (core.lanes().decides(device, request)) *verdict = change(core.fleet().states(), request);
     return true;
   };
-  auto committing = control->commit(control->shard_of(device), std::move(run));
-  const bool is_committed = co_await std::move(committing);
+  const bool is_committed = co_await control->commit(control->shard_of(device), std::move(run));
   if (!is_committed) co_return not_committed();
   if (verdict->status != 200) co_return refuse(verdict->status, verdict->text);
   co_return HttpResponse{200, std::move(verdict->text), {}};
@@ -47,13 +46,12 @@ Answer list_devices(Call call) {
   auto filter = parse_device_filter(call.request.target);
   if (!filter) co_return refuse(filter.error());
   query->filter = std::move(*filter);
-  auto resolving = refuse_unknown_zones(call.control, text_parameter(call.request.query, "where"));
-  std::optional<HttpResponse> refusal = co_await std::move(resolving);
+  std::optional<HttpResponse> refusal =
+      co_await refuse_unknown_zones(call.control, text_parameter(call.request.query, "where"));
   if (refusal) co_return std::move(*refusal);
   std::vector<Json> parts;
   for (std::uint16_t shard = 0; shard < call.control->shards(); ++shard) {
-    auto listing = device_page(call.control, shard, *query);
-    Json part = co_await std::move(listing);
+    Json part = co_await device_page(call.control, shard, *query);
     parts.push_back(std::move(part));
   }
   co_return reply(merge_devices(parts, call.request.query));
@@ -62,8 +60,7 @@ Answer list_devices(Call call) {
 // GET /v1/unknown-names?where=
 Answer list_unknown_names(Call call) {
   const Bytes where = text_parameter(call.request.query, "where");
-  auto validating = refuse_unknown_zones(call.control, where);
-  std::optional<HttpResponse> refusal = co_await std::move(validating);
+  std::optional<HttpResponse> refusal = co_await refuse_unknown_zones(call.control, where);
   if (refusal) co_return std::move(*refusal);
   const Bytes& granted = call.request.grant.devices;
   auto checking =
@@ -79,15 +76,14 @@ Answer list_positions(Call call) {
   if (!first) co_return refuse(400, "after must be the `next` of the previous page");
   const auto filter = parse_device_filter(call.request.target);
   if (!filter) co_return refuse(filter.error());
-  auto resolving = refuse_unknown_zones(call.control, text_parameter(call.request.query, "where"));
-  std::optional<HttpResponse> refusal = co_await std::move(resolving);
+  std::optional<HttpResponse> refusal =
+      co_await refuse_unknown_zones(call.control, text_parameter(call.request.query, "where"));
   if (refusal) co_return std::move(*refusal);
   Question<Json> question = [wanted = *filter, lane = static_cast<std::size_t>(*first),
                              share = documents_per_page / call.control->shards()](ShardCore& core) {
     return position_page(core, wanted, lane, share);
   };
-  auto asking = ask_all<Json>(call.control, std::move(question));
-  const std::vector<Json> parts = co_await std::move(asking);
+  const std::vector<Json> parts = co_await ask_all<Json>(call.control, std::move(question));
   co_return reply(merge_positions(parts, call.request.query));
 }
 
@@ -95,8 +91,8 @@ Answer list_positions(Call call) {
 Answer get_device(Call call) {
   const Bytes device = call.request.path[2];
   Question<Json> question = [device](ShardCore& core) { return device_json(core, device); };
-  auto asking = ask<Json>(call.control, call.control->shard_of(device), std::move(question));
-  const Json found = co_await std::move(asking);
+  const Json found =
+      co_await ask<Json>(call.control, call.control->shard_of(device), std::move(question));
   co_return found.is_null() ? no_such_device(device) : reply(found);
 }
 
@@ -125,8 +121,7 @@ Answer patch_state(Call call) {
                                                              std::uint64_t request) {
     return states.update(device, update, request);
   };
-  Answer changing = change_state(call.control, device, std::move(change));
-  HttpResponse response = co_await std::move(changing);
+  HttpResponse response = co_await change_state(call.control, device, std::move(change));
   co_return response;
 }
 

@@ -3,10 +3,10 @@
 // The routes of AWS IoT device shadows. Requests and responses are the documents of AWS.
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/ask.hpp"
-#include "broker/services/commands/command_request.hpp"
 #include "broker/api/devices/device_routes.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/fleet/aws_iot/lane_shadows.hpp"
+#include "broker/services/commands/command_request.hpp"
 #include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
@@ -32,8 +32,8 @@ Answer change_shadow(Call call, AwsRequest::Kind kind) {
         }
         return true;
       };
-  auto committing = call.control->commit(call.control->shard_of(thing), std::move(run));
-  const bool is_committed = co_await std::move(committing);
+  const bool is_committed =
+      co_await call.control->commit(call.control->shard_of(thing), std::move(run));
   co_return is_committed ? shadow_response(std::move(*verdict)) : not_committed();
 }
 
@@ -67,9 +67,8 @@ Answer list_shadows(Call call) {
   Question<std::vector<Bytes>> question = [thing](ShardCore& core) {
     return LaneShadows::names(core.lanes().lane(cluster::lane_of(thing)), thing);
   };
-  auto asking =
-      ask<std::vector<Bytes>>(call.control, call.control->shard_of(thing), std::move(question));
-  const std::vector<Bytes> names = co_await std::move(asking);
+  const std::vector<Bytes> names = co_await ask<std::vector<Bytes>>(
+      call.control, call.control->shard_of(thing), std::move(question));
   co_return reply(Json{{"results", names}, {"timestamp", aws_seconds(call.control->wall())}});
 }
 

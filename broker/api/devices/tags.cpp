@@ -3,13 +3,13 @@
 // The routes of device tags.
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/ask.hpp"
-#include "broker/services/commands/command_request.hpp"
 #include "broker/api/call/memory_check.hpp"
 #include "broker/api/devices/device_routes.hpp"
+#include "broker/calls/ask.hpp"
+#include "broker/net/http/json_fields.hpp"
+#include "broker/services/commands/command_request.hpp"
 #include "broker/services/devices/tag_calls.hpp"
 #include "broker/services/devices/tag_input.hpp"
-#include "broker/net/http/json_fields.hpp"
 #include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
@@ -67,8 +67,8 @@ Answer get_tags(Call call) {
     const LaneState& lane = core.lanes().lane(cluster::lane_of(device));
     return decode_tags(lane.devices().find({DeviceRowKind::tags, device}));
   };
-  auto asking = ask<DeviceTags>(call.control, call.control->shard_of(device), std::move(question));
-  const DeviceTags tags = co_await std::move(asking);
+  const DeviceTags tags =
+      co_await ask<DeviceTags>(call.control, call.control->shard_of(device), std::move(question));
   co_return reply_with_tags(device, tags);
 }
 
@@ -81,8 +81,7 @@ Answer change_tags(Call call) {
   }
   TagBatch batch;
   batch.changes.push_back(std::move(*change));
-  auto committing = commit_tags(call.control, std::move(batch));
-  const std::optional<TagVerdict> verdict = co_await std::move(committing);
+  const std::optional<TagVerdict> verdict = co_await commit_tags(call.control, std::move(batch));
   if (!verdict) co_return not_committed();
   if (verdict->status != 200) co_return refuse(verdict->status, verdict->text);
   co_return reply_with_tags(call.request.path[2], verdict->last);
@@ -99,19 +98,16 @@ Answer import_tags(Call call) {
       [parsed, saved = std::move(call.request.body)](const storage::KvStore& /*store*/) {
         *parsed = parse_tag_file(saved);
       };
-  auto parsing = call.control->read(std::move(parse));
-  co_await std::move(parsing);
+  co_await call.control->read(std::move(parse));
   if (!*parsed)
     co_return refuse(
         400, "no tag was changed, because the CSV file is not valid: " + parsed->error().text);
   const TagSheet& sheet = **parsed;
   // Lanes commit separately, so all of them check their limits before the first one writes.
-  auto checking = apply_tag_sheet(call.control, &sheet, true);
-  const std::optional<TagVerdict> checked = co_await std::move(checking);
+  const std::optional<TagVerdict> checked = co_await apply_tag_sheet(call.control, &sheet, true);
   if (!checked || checked->status != 200) co_return refuse_import(checked, false);
   if (!*is_dry_run) {
-    auto writing = apply_tag_sheet(call.control, &sheet, false);
-    const std::optional<TagVerdict> written = co_await std::move(writing);
+    const std::optional<TagVerdict> written = co_await apply_tag_sheet(call.control, &sheet, false);
     if (!written || written->status != 200) co_return refuse_import(written, true);
   }
   co_return reply_with_import(sheet, *checked, *is_dry_run);

@@ -284,8 +284,7 @@ awaitable<std::vector<Bytes>> warn_of_unknown_names(Control* control, Bytes subj
   std::size_t lane = 0;
   bool has_devices = false;
   for (; lane < cluster::lane_count && known.size() < expected.places(); ++lane) {
-    auto calling = call_leader(control, lane, call, answer_names_call);
-    const std::optional<Json> answer = co_await std::move(calling);
+    const std::optional<Json> answer = co_await call_leader(control, lane, call, answer_names_call);
     if (!answer || !answer->contains("names")) break;
     for (const Json& place : answer->at("names")) known.insert(place.get<std::size_t>());
     has_devices = has_devices || answer->contains("has_devices");

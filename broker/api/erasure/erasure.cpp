@@ -5,12 +5,12 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "broker/calls/ask.hpp"
-#include "broker/calls/lane_calls.hpp"
-#include "broker/calls/query_times.hpp"
 #include "broker/api/erasure/erasure_calls.hpp"
 #include "broker/api/erasure/erasure_json.hpp"
 #include "broker/api/erasure/erasure_routes.hpp"
+#include "broker/calls/ask.hpp"
+#include "broker/calls/lane_calls.hpp"
+#include "broker/calls/query_times.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/device_names.hpp"
 #include "broker/shard/shard_core.hpp"
@@ -164,14 +164,12 @@ Answer erase_device(Call call) {
   if (!searched) co_return refuse(searched.error());
   std::vector<Json> of_programs;  // They go first, or they could write the device's state again.
   for (const Bytes& id : clients.programs) {
-    Answer erasing_program = erase_program(&call, id);
-    HttpResponse response = co_await std::move(erasing_program);
+    HttpResponse response = co_await erase_program(&call, id);
     if (response.status != 200) co_return response;
     of_programs.push_back(parse_json(response.body).value_or(Json::object()));
   }
   ErasureReport report;
-  auto erasing = erase_everywhere(control, &search, &report);
-  const std::optional<bool> was_known = co_await std::move(erasing);
+  const std::optional<bool> was_known = co_await erase_everywhere(control, &search, &report);
   if (was_known)
     co_return report_erasure(
         *scope, erasure_json(*scope, *was_known, report, clients.may_use_https), of_programs);
@@ -187,8 +185,7 @@ Answer answer_erasure_peer(Call call) {
   if (!storage::decode_row(call.request.body, scope) || !is_erasable_id(scope.device))
     co_return refuse(400, "the body is not a valid erasure");
   RecordSearch search{std::move(scope)};
-  auto erasing = erase_in_led_lanes(call.control, &search);
-  const std::vector<LaneId> lanes = co_await std::move(erasing);
+  const std::vector<LaneId> lanes = co_await erase_in_led_lanes(call.control, &search);
   HttpResponse response;
   response.type = "application/octet-stream";
   encode_fields(PeerErasure{lanes, search.report()}, response.body);

@@ -3,8 +3,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/lane_calls.hpp"
 #include "broker/api/erasure/erasure_routes.hpp"
+#include "broker/calls/lane_calls.hpp"
 #include "broker/fleet/erasure/device_erasure.hpp"
 #include "broker/fleet/erasure/message_erasure.hpp"
 #include "broker/net/http/reply.hpp"
@@ -64,8 +64,7 @@ awaitable<bool> erase_retained(Control* control, storage::ErasureScope scope,
 
 awaitable<bool> erase_in_all_lanes(Control* control, RecordSearch* search, ErasureReport* report) {
   LaneSet left = ~LaneSet{};
-  auto erasing = erase_in_led_lanes(control, search);
-  const std::vector<LaneId> own = co_await std::move(erasing);
+  const std::vector<LaneId> own = co_await erase_in_led_lanes(control, search);
   for (const LaneId lane : own) left.reset(lane);
   // The erasure of the device's rows has relied on leading its lane.
   if (left[cluster::lane_of(search->scope().device)]) co_return false;
@@ -93,13 +92,11 @@ awaitable<bool> erase_in_all_lanes(Control* control, RecordSearch* search, Erasu
 awaitable<std::vector<LaneId>> erase_in_led_lanes(Control* control, RecordSearch* search) {
   std::vector<LaneId> erased;
   const std::size_t known_arrivals = search->late_arrivals().size();
-  auto searching = search->advance(control);
-  const Result<void> searched = co_await std::move(searching);
+  const Result<void> searched = co_await search->advance(control);
   if (!searched) co_return erased;
   // Only its record shows that a value of the state is from a late upload, so the value goes first.
   if (search->late_arrivals().size() != known_arrivals) {
-    auto repeating = erase_device_rows(control, search);
-    const std::shared_ptr<DeviceErasure> rows = co_await std::move(repeating);
+    const std::shared_ptr<DeviceErasure> rows = co_await erase_device_rows(control, search);
     if (!rows) co_return erased;
   }
   const auto named = std::make_shared<const NamedRecords>(search->named());
@@ -122,23 +119,18 @@ awaitable<std::vector<LaneId>> erase_in_led_lanes(Control* control, RecordSearch
 awaitable<std::optional<bool>> erase_everywhere(Control* control, RecordSearch* search,
                                                 ErasureReport* report) {
   constexpr int pauses_after_disconnect = 15;
-  auto erasing = erase_device_rows(control, search);
-  const std::shared_ptr<DeviceErasure> first = co_await std::move(erasing);
+  const std::shared_ptr<DeviceErasure> first = co_await erase_device_rows(control, search);
   if (!first) co_return std::nullopt;
   report->add(first->report());
   if (first->was_connected()) {  // Its last publishes can still be in flight.
-    auto pausing = Patience::pause(pauses_after_disconnect);
-    co_await std::move(pausing);
-    auto repeating = erase_device_rows(control, search);
-    const std::shared_ptr<DeviceErasure> second = co_await std::move(repeating);
+    co_await Patience::pause(pauses_after_disconnect);
+    const std::shared_ptr<DeviceErasure> second = co_await erase_device_rows(control, search);
     if (!second) co_return std::nullopt;
     report->add(second->report());
   }
-  auto clearing = erase_retained(control, search->scope(), report);
-  const bool is_cleared = co_await std::move(clearing);
+  const bool is_cleared = co_await erase_retained(control, search->scope(), report);
   if (!is_cleared) co_return std::nullopt;
-  auto finishing = erase_in_all_lanes(control, search, report);
-  const bool is_finished = co_await std::move(finishing);
+  const bool is_finished = co_await erase_in_all_lanes(control, search, report);
   if (!is_finished) co_return std::nullopt;
   co_return first->was_known() || first->was_connected();
 }

@@ -1,8 +1,8 @@
 // broker/api/erasure/record_search.cpp
 #include "broker/api/erasure/record_search.hpp"
 
-#include "broker/calls/ask.hpp"
 #include "broker/api/streams/stream_start.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/config/builtin_streams.hpp"
 #include "broker/fleet/erasure/erasure_matcher.hpp"
 #include "broker/fleet/erasure/lane_erasures.hpp"
@@ -91,8 +91,7 @@ awaitable<Result<void>> RecordSearch::advance(Control* control) {
   Question<SearchPlan> question = [scope = scope_](ShardCore& core) {
     return plan_record_search(core, scope);
   };
-  auto planning = ask_all<SearchPlan>(control, std::move(question));
-  const std::vector<SearchPlan> plans = co_await std::move(planning);
+  const std::vector<SearchPlan> plans = co_await ask_all<SearchPlan>(control, std::move(question));
   const auto is_required = [this](const StreamSearch& search) {
     return !scope_.is_whole() && search.lane == cluster::lane_of(scope_.device);
   };
@@ -114,8 +113,8 @@ awaitable<Result<void>> RecordSearch::advance(Control* control) {
       if (!is_required(*search) && (patience.over() || named_count_ > named_max)) break;
       std::function<Result<std::size_t>(const storage::KvStore&)> step =
           [search](const storage::KvStore& store) { return search->step(store); };
-      auto reading = ask_store<Result<std::size_t>>(control, std::move(step));
-      const Result<std::size_t> added = co_await std::move(reading);
+      const Result<std::size_t> added =
+          co_await ask_store<Result<std::size_t>>(control, std::move(step));
       if (!added) co_return added.error();
       named_count_ += *added;
       if (is_required(*search) && *added != 0 && named_count_ > named_max) {

@@ -4,13 +4,13 @@
 // adds the record, and deletes the bytes that no record names any more.
 #include <nlohmann/json.hpp>
 
+#include "broker/api/firmware/firmware_routes.hpp"
 #include "broker/calls/lane_calls.hpp"
+#include "broker/records/record_calls.hpp"
+#include "broker/records/record_mirror.hpp"
 #include "broker/services/campaigns/campaign_store.hpp"
 #include "broker/services/campaigns/rollout_request.hpp"
 #include "broker/services/firmware/firmware_files.hpp"
-#include "broker/api/firmware/firmware_routes.hpp"
-#include "broker/records/record_calls.hpp"
-#include "broker/records/record_mirror.hpp"
 
 namespace naru::broker {
 namespace {
@@ -24,8 +24,7 @@ awaitable<std::shared_ptr<void>> lock_catalogue(const Call* call) {
   auto locking = call->mirror->lock(Patience{call->request, catalogue_wait_s});
   std::shared_ptr<void> lock = co_await std::move(locking);
   if (!lock) co_return nullptr;
-  auto refreshing = call->mirror->refresh();
-  const bool is_current = co_await std::move(refreshing);
+  const bool is_current = co_await call->mirror->refresh();
   co_return is_current ? lock : nullptr;
 }
 
@@ -33,15 +32,13 @@ awaitable<std::shared_ptr<void>> lock_catalogue(const Call* call) {
 Answer replace_record(const Call* call, FirmwareFile file, Bytes earlier_key, unsigned status) {
   RecordSet::Change change{Bytes{firmware_kind}, firmware_record_name(file), encode_firmware(file),
                            std::nullopt};
-  auto changing = commit_record(call->control, std::move(change), call->request.abandoned);
-  const std::optional<RecordSet::Verdict> verdict = co_await std::move(changing);
+  const std::optional<RecordSet::Verdict> verdict =
+      co_await commit_record(call->control, std::move(change), call->request.abandoned);
   if (!verdict) co_return not_committed();
   if (verdict->outcome != RecordSet::Outcome::changed) co_return refuse_change(verdict->outcome);
-  auto announcing = call->mirror->announce_change();
-  const std::vector<std::uint16_t> missing = co_await std::move(announcing);
+  const std::vector<std::uint16_t> missing = co_await call->mirror->announce_change();
   if (!earlier_key.empty() && earlier_key != file.key && call->firmware != nullptr) {
-    auto erasing = call->firmware->erase(std::move(earlier_key));
-    co_await std::move(erasing);
+    co_await call->firmware->erase(std::move(earlier_key));
   }
   Json body = firmware_json(file);
   if (!missing.empty()) body["missing"] = missing;
@@ -70,8 +67,8 @@ Answer put_firmware(Call call) {
   if (call.request.upload.size == 0) co_return refuse(400, "the file is empty");
   if (call.request.upload.size > firmware_bytes_max)
     co_return refuse(413, "a firmware file can have at most 4 GiB");
-  auto receiving = call.firmware->receive(std::move(file), call.request.upload);
-  Result<FirmwareFile> stored = co_await std::move(receiving);
+  Result<FirmwareFile> stored =
+      co_await call.firmware->receive(std::move(file), call.request.upload);
   if (!stored) co_return refuse(stored.error());
   stored->created_at = call.control->wall();
   Call storing = call.derive("PUT", "/v1/internal/firmware", encode_firmware(*stored));
@@ -80,8 +77,7 @@ Answer put_firmware(Call call) {
   HttpResponse response = co_await std::move(recording);
   // After a failure with status 5xx, the record may exist.
   if (response.status >= 400 && response.status < 500) {
-    auto erasing = call.firmware->erase(stored->key);
-    co_await std::move(erasing);
+    co_await call.firmware->erase(stored->key);
   }
   co_return response;
 }
@@ -91,8 +87,7 @@ Answer put_firmware(Call call) {
 Answer store_firmware_record(Call call) {
   std::optional<FirmwareFile> file = decode_firmware(call.request.body);
   if (!file) co_return refuse(400, "the record of the file is malformed");
-  auto locking = lock_catalogue(&call);
-  const std::shared_ptr<void> lock = co_await std::move(locking);
+  const std::shared_ptr<void> lock = co_await lock_catalogue(&call);
   if (!lock) co_return not_committed();
   const std::optional<FirmwareFile> known = find_firmware(*call.mirror->records(), *file);
   if (known && known->sha256 != file->sha256) {
@@ -105,14 +100,12 @@ Answer store_firmware_record(Call call) {
   Bytes earlier_key = known ? known->key : Bytes{};
   if (known && !earlier_key.empty()) file->created_at = known->created_at;
   const unsigned status = earlier_key.empty() ? 201 : 200;
-  Answer replacing = replace_record(&call, std::move(*file), std::move(earlier_key), status);
-  co_return co_await std::move(replacing);
+  co_return co_await replace_record(&call, std::move(*file), std::move(earlier_key), status);
 }
 
 // GET /v1/firmware
 Answer list_firmware(Call call) {
-  auto refreshing = call.mirror->refresh();
-  const bool is_current = co_await std::move(refreshing);
+  const bool is_current = co_await call.mirror->refresh();
   if (!is_current) co_return not_committed();
   std::vector<FirmwareFile> files = files_in(*call.mirror->records());
   std::ranges::stable_sort(files, std::greater{}, &FirmwareFile::created_at);
@@ -128,23 +121,20 @@ Answer list_firmware(Call call) {
 // DELETE /v1/firmware/NAME/VERSION
 Answer delete_firmware(Call call) {
   if (call.firmware == nullptr) co_return refuse(409, firmware_is_off);
-  auto locking = lock_catalogue(&call);
-  const std::shared_ptr<void> lock = co_await std::move(locking);
+  const std::shared_ptr<void> lock = co_await lock_catalogue(&call);
   if (!lock) co_return not_committed();
   std::optional<FirmwareFile> file =
       find_firmware(*call.mirror->records(), {call.request.path[2], call.request.path[3]});
   if (!file || file->key.empty())
     co_return refuse(404, "there is no such file; see naru firmware list");
-  auto peeking = peek_campaigns(call.control);
-  const std::optional<StoredCampaigns> stored = co_await std::move(peeking);
+  const std::optional<StoredCampaigns> stored = co_await peek_campaigns(call.control);
   if (!stored) co_return not_committed();
   for (const Campaign& campaign : stored->campaigns) {
     if (campaign.can_be_cancelled() && firmware_of(campaign.plan) == FirmwareImage{*file})
       co_return refuse(409, "the rollout '" + campaign.id + "' uses this file; cancel it first");
   }
   Bytes key = std::exchange(file->key, {});
-  Answer replacing = replace_record(&call, std::move(*file), std::move(key), 200);
-  co_return co_await std::move(replacing);
+  co_return co_await replace_record(&call, std::move(*file), std::move(key), 200);
 }
 
 }  // namespace naru::broker

@@ -3,9 +3,9 @@
 // /v1/devices/DEVICE/distance: reads a device's samples for a DistanceJob, and runs that on the
 // reader thread in short steps. If the distance stays open, and the search may have missed a late
 // report, it is repeated through all later records.
-#include "broker/calls/ask.hpp"
 #include "broker/api/history/history_routes.hpp"
 #include "broker/api/history/sample_search.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/fleet/alert/watch_rows.hpp"
 #include "broker/fleet/distance/distance_job.hpp"
 #include "broker/fleet/distance/distance_json.hpp"
@@ -72,8 +72,7 @@ awaitable<Result<void>> add_samples(Control* control, SampleSearch search,
   search.take = [job](const auto& samples) { job->add(samples); };
   search.needs_later = [job](WallMillis searched_to) { return job->needs_later(searched_to); };
   for (std::size_t round = 0;; ++round) {
-    auto searching = search_samples(control, search, patience);
-    const Result<bool> is_complete = co_await std::move(searching);
+    const Result<bool> is_complete = co_await search_samples(control, search, patience);
     if (!is_complete) co_return is_complete.error();
     if (!*is_complete) co_return distance_timeout();
     findings->has_passed_erased |= search.findings->has_passed_erased;
@@ -96,8 +95,7 @@ awaitable<Result<DistanceAnswer>> run_distance_job(Control* control,
       if (!has_ended) return has_ended.error();
       return *has_ended ? std::optional{job->finish()} : std::nullopt;
     };
-    auto stepping = ask_store<Step>(control, std::move(step));
-    const Step answer = co_await std::move(stepping);
+    const Step answer = co_await ask_store<Step>(control, std::move(step));
     if (!answer) co_return answer.error();
     if (const std::optional<DistanceAnswer>& done = *answer) co_return *done;
   }
@@ -140,18 +138,15 @@ Answer get_device_distance(Call call) {
       [query, name = text_parameter(call.request.query, "trip")](ShardCore& core) {
         return plan_distance(core, query, name);
       };
-  auto asking = ask<Result<DistancePlan>>(call.control, call.control->shard_of(query.device),
-                                          std::move(question));
-  const Result<DistancePlan> plan = co_await std::move(asking);
+  const Result<DistancePlan> plan = co_await ask<Result<DistancePlan>>(
+      call.control, call.control->shard_of(query.device), std::move(question));
   if (!plan) co_return refuse(plan.error());
 
-  auto measuring = measure_distance(call, *search, *plan);
-  Result<DistanceAnswer> answer = co_await std::move(measuring);
+  Result<DistanceAnswer> answer = co_await measure_distance(call, *search, *plan);
   if (answer && answer->status == DistanceStatus::waiting && search->findings->may_miss_late) {
     search->is_exhaustive = true;
     search->findings = std::make_shared<SampleSearch::Findings>();
-    auto repeating = measure_distance(call, *search, *plan);
-    Result<DistanceAnswer> repeated = co_await std::move(repeating);
+    Result<DistanceAnswer> repeated = co_await measure_distance(call, *search, *plan);
     if (repeated) answer = std::move(repeated);  // The first bounds hold without later reports.
   }
   if (!answer) co_return refuse(answer.error());

@@ -1,9 +1,9 @@
 // broker/api/history/device_history.cpp
 //
 // /v1/devices/DEVICE/history, track, events and trips: what the streams hold about one device.
-#include "broker/calls/ask.hpp"
 #include "broker/api/history/history_routes.hpp"
 #include "broker/api/history/sample_search.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/fleet/alert/open_trip.hpp"
 #include "broker/fleet/alert/watch_rows.hpp"
 #include "broker/fleet/history/signal_history.hpp"
@@ -134,9 +134,8 @@ Answer list_device_log(Call call, const DeviceLog* log) {
                                                   since = times->from](ShardCore& core) {
     return plan_device_scan(core, device, core.settings().fleet.streams.*log->stream, since);
   };
-  auto asking = ask<std::optional<DeviceScan>>(call.control, call.control->shard_of(device),
-                                               std::move(question));
-  std::optional<DeviceScan> scan = co_await std::move(asking);
+  std::optional<DeviceScan> scan = co_await ask<std::optional<DeviceScan>>(
+      call.control, call.control->shard_of(device), std::move(question));
   const auto page = std::make_shared<DeviceLogPage>(*log, *times, *limit);
   Bytes next = "null";
   HistoryWarnings warnings;
@@ -158,9 +157,8 @@ Answer list_device_log(Call call, const DeviceLog* log) {
   Question<LogShortfall> about_late = [device, log, range = *times](ShardCore& core) {
     return find_shortfall(core, device, *log, range);
   };
-  auto counting =
-      ask<LogShortfall>(call.control, call.control->shard_of(device), std::move(about_late));
-  const LogShortfall shortfall = co_await std::move(counting);
+  const LogShortfall shortfall = co_await ask<LogShortfall>(
+      call.control, call.control->shard_of(device), std::move(about_late));
   JsonObjectWriter body;
   body.raw(log->list, '[' + page->entries + ']');
   if (shortfall.left_out) body.raw("left_out", left_out_json(*shortfall.left_out));
@@ -195,8 +193,7 @@ Answer get_device_history(Call call) {
   std::function<Bytes(const storage::KvStore&)> finish = [=](const storage::KvStore&) {
     return history->finish(order == "desc", !*is_complete);
   };
-  auto writing = ask_store<Bytes>(call.control, std::move(finish));
-  Bytes body = co_await std::move(writing);
+  Bytes body = co_await ask_store<Bytes>(call.control, std::move(finish));
   co_return HttpResponse{200, with_history_warnings(std::move(body), search->findings->list()), {}};
 }
 
@@ -232,8 +229,7 @@ Answer get_device_track(Call call) {
     track.warnings = static_cast<const HistoryWarnings&>(*search->findings);
     return track_response(device, track, *format, *layout);
   };
-  auto writing = ask_store<HttpResponse>(call.control, std::move(finish));
-  HttpResponse response = co_await std::move(writing);
+  HttpResponse response = co_await ask_store<HttpResponse>(call.control, std::move(finish));
   if (format->name == "geojson")
     response.body = with_history_warnings(std::move(response.body), search->findings->list());
   co_return response;

@@ -102,8 +102,8 @@ awaitable<Result<ScanProgress>> scan_device(Control* control, DeviceScan scan,
         [scan, visit](const storage::KvStore& store) {
           return scan_device_step(store, scan, visit);
         };
-    auto reading = ask_store<Result<ScanProgress>>(control, std::move(step));
-    Result<ScanProgress> progress = co_await std::move(reading);
+    Result<ScanProgress> progress =
+        co_await ask_store<Result<ScanProgress>>(control, std::move(step));
     if (!progress) co_return progress;
     has_passed_erased = progress->has_passed_erased |= has_passed_erased;
     if (progress->end != ScanProgress::End::timed_out || patience.over()) co_return progress;

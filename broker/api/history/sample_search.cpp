@@ -122,9 +122,8 @@ awaitable<Result<bool>> search_stream(Control* control, SampleSearch search, Rul
                                       SampleSource source, Patience patience) {
   DeviceScan scan = source.scan;
   for (std::size_t late = 0;; ++late) {
-    auto scanning =
-        scan_device(control, scan, sample_visitor(search, rules, scan.stream), patience);
-    const Result<ScanProgress> progress = co_await std::move(scanning);
+    const Result<ScanProgress> progress =
+        co_await scan_device(control, scan, sample_visitor(search, rules, scan.stream), patience);
     if (!progress) co_return progress.error();
     if (progress->may_be_trimmed) search.findings->is_expired = true;
     if (progress->has_passed_erased && late == 0) search.findings->has_passed_erased = true;
@@ -173,15 +172,14 @@ awaitable<Result<bool>> search_samples(Control* control, SampleSearch search, Pa
   Question<Result<SampleSources>> question = [search](ShardCore& core) {
     return find_sample_sources(core, search);
   };
-  auto asking =
-      ask<Result<SampleSources>>(control, control->shard_of(search.device), std::move(question));
-  const Result<SampleSources> sources = co_await std::move(asking);
+  const Result<SampleSources> sources = co_await ask<Result<SampleSources>>(
+      control, control->shard_of(search.device), std::move(question));
   if (!sources) co_return sources.error();
   search.findings->has_rule = sources->has_rule;
   search.findings->has_stream = !sources->streams.empty();
   for (const SampleSource& source : sources->streams) {
-    auto searching = search_stream(control, search, sources->rules, source, patience);
-    const Result<bool> is_complete = co_await std::move(searching);
+    const Result<bool> is_complete =
+        co_await search_stream(control, search, sources->rules, source, patience);
     if (!is_complete || !*is_complete) co_return is_complete;
   }
   co_return true;

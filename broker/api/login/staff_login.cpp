@@ -5,11 +5,11 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/services/tokens/logout_record.hpp"
 #include "broker/api/access/token_routes.hpp"
 #include "broker/calls/lane_calls.hpp"
-#include "broker/records/record_calls.hpp"
 #include "broker/net/http/reply.hpp"
+#include "broker/records/record_calls.hpp"
+#include "broker/services/tokens/logout_record.hpp"
 #include "broker/text/digest.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/features_6.hpp"
@@ -106,8 +106,7 @@ awaitable<Result<HttpAnswer>> StaffLogin::post_form(Bytes url, Bytes form) {
   if (!caller_.ask(std::move(question)))
     co_return Error{Errc::unavailable, "too many logins are pending; try again"};
   while (!exchange->is_done) {
-    auto pausing = Patience::pause();
-    co_await std::move(pausing);
+    co_await Patience::pause();
   }
   if (exchange->answer.status != 0) co_return std::move(exchange->answer);
   co_return Error{Errc::unavailable,
@@ -116,8 +115,7 @@ awaitable<Result<HttpAnswer>> StaffLogin::post_form(Bytes url, Bytes form) {
 
 awaitable<Result<IssuedTokens>> StaffLogin::request_tokens(const ProviderMetadata* provider,
                                                            Bytes form) {
-  auto posting = post_form(provider->token_endpoint, std::move(form));
-  const Result<HttpAnswer> answer = co_await std::move(posting);
+  const Result<HttpAnswer> answer = co_await post_form(provider->token_endpoint, std::move(form));
   if (!answer) co_return answer.error();
   co_return parse_token_response(answer->status, answer->body);
 }
@@ -133,8 +131,7 @@ awaitable<Result<Principal>> StaffLogin::verify(Bytes token) {
         "the token is signed with HS256; give the client a signing key at the provider"};
   const Patience patience{HttpRequest{}, new_key_seconds};
   while (authenticator_.lacks_key(token, control_.wall()) && !patience.over()) {
-    auto pausing = Patience::pause(10);
-    co_await std::move(pausing);
+    co_await Patience::pause(10);
   }
   co_return authenticator_.authenticate(token, control_.wall(), true);
 }
@@ -143,8 +140,7 @@ awaitable<Result<Principal>> StaffLogin::verify(Bytes token) {
 // meant for an API of their own.
 awaitable<HttpResponse> StaffLogin::grant(IssuedTokens tokens) {
   Bytes credential = tokens.id_token.empty() ? tokens.access_token : tokens.id_token;
-  auto verifying = verify(credential);
-  Result<Principal> principal = co_await std::move(verifying);
+  Result<Principal> principal = co_await verify(credential);
   if (!principal) co_return refuse_login(principal.error());
   if (authenticator_.is_of_staff(tokens.access_token)) {
     Result<Principal> other =
@@ -186,13 +182,11 @@ awaitable<HttpResponse> StaffLogin::finish(const HttpRequest* request,
                             {"code", code},
                             {"redirect_uri", redirect_uri},
                             {"code_verifier", verifier}});
-  auto requesting = request_tokens(provider, std::move(form));
-  Result<IssuedTokens> tokens = co_await std::move(requesting);
+  Result<IssuedTokens> tokens = co_await request_tokens(provider, std::move(form));
   if (!tokens) co_return refuse_login(tokens.error());
   const char* const fault = find_id_token_fault(tokens->id_token, config_.oidc_client_id, nonce);
   if (fault != nullptr) co_return refuse(401, fault);
-  auto granting = grant(std::move(*tokens));
-  co_return co_await std::move(granting);
+  co_return co_await grant(std::move(*tokens));
 }
 
 awaitable<HttpResponse> StaffLogin::refresh(const HttpRequest* request,
@@ -201,20 +195,17 @@ awaitable<HttpResponse> StaffLogin::refresh(const HttpRequest* request,
   const Bytes token = required_text(fields, "refresh_token");
   if (const auto& error = fields.error()) co_return refuse(*error);
   Bytes form = encode_form({{"grant_type", "refresh_token"}, {"refresh_token", token}});
-  auto requesting = request_tokens(provider, std::move(form));
-  Result<IssuedTokens> tokens = co_await std::move(requesting);
+  Result<IssuedTokens> tokens = co_await request_tokens(provider, std::move(form));
   if (!tokens) co_return refuse_login(tokens.error());
   if (tokens->refresh_token.empty()) tokens->refresh_token = token;
-  auto granting = grant(std::move(*tokens));
-  co_return co_await std::move(granting);
+  co_return co_await grant(std::move(*tokens));
 }
 
 // It continues if the browser leaves, as when the person closes the tab right after the logout.
 awaitable<Result<void>> StaffLogin::end_token(Bytes token) {
   if (!authenticator_.is_of_staff(token))
     co_return Error{Errc::refused, "the request has no bearer token of a staff login"};
-  auto verifying = verify(token);
-  const Result<Principal> principal = co_await std::move(verifying);
+  const Result<Principal> principal = co_await verify(token);
   if (!principal && principal.error().code == Errc::unavailable) co_return principal.error();
   if (!principal && authenticator_.lacks_key(token, control_.wall()))
     co_return principal.error();  // Another node may have the key.
@@ -235,8 +226,8 @@ awaitable<Result<void>> StaffLogin::end_token(Bytes token) {
 awaitable<bool> StaffLogin::revoke(const ProviderMetadata* provider, Bytes refresh_token) {
   if (refresh_token.empty() || provider->revocation_endpoint.empty()) co_return false;
   Bytes form = encode_form({{"token", refresh_token}, {"token_type_hint", "refresh_token"}});
-  auto posting = post_form(provider->revocation_endpoint, std::move(form));
-  const Result<HttpAnswer> answer = co_await std::move(posting);
+  const Result<HttpAnswer> answer =
+      co_await post_form(provider->revocation_endpoint, std::move(form));
   if (answer && answer->status == 200) co_return true;
   log(Severity::warning, "login_not_revoked",
       {{"reason", answer ? "status " + std::to_string(answer->status) : answer.error().text}});
@@ -252,15 +243,13 @@ awaitable<HttpResponse> StaffLogin::end(const HttpRequest* request,
   fields.require(!token.empty() || !refresh_token.empty(),
                  "a bearer token or refresh_token is required");
   if (const auto& error = fields.error()) co_return refuse(*error);
-  auto ending = end_token(token);
-  const Result<void> ended = co_await std::move(ending);
+  const Result<void> ended = co_await end_token(token);
   Json body = Json::object();
   body["ended"] = static_cast<bool>(ended);
   if (!ended) body["reason"] = ended.error().text;
   if (!ended && authenticator_.is_of_staff(token))
     log(Severity::warning, "login_not_revoked", {{"reason", ended.error().text}});
-  auto revoking = revoke(provider, std::move(refresh_token));
-  const bool is_revoked = co_await std::move(revoking);
+  const bool is_revoked = co_await revoke(provider, std::move(refresh_token));
   body["revoked"] = is_revoked;
   co_return reply(body);
 }
@@ -276,8 +265,7 @@ awaitable<HttpResponse> StaffLogin::answer(HttpRequest request) {
                    : step == "end"     ? &StaffLogin::end
                                        : nullptr;
   if (run == nullptr) co_return refuse(404, "a login has no such step");
-  auto running = (this->*run)(&request, &*provider);
-  co_return co_await std::move(running);
+  co_return co_await (this->*run)(&request, &*provider);
 }
 // NOLINTEND(performance-unnecessary-value-param)
 

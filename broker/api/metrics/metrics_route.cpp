@@ -4,15 +4,14 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/services/metrics/metric_history.hpp"
 #include "broker/api/metrics/metric_routes.hpp"
+#include "broker/services/metrics/metric_history.hpp"
 #include "broker/services/metrics/scrape.hpp"
 
 namespace naru::broker {
 
 Answer get_metrics(Call call) {
-  auto gathering = gather_scrape(call.control);
-  const Scrape scrape = co_await std::move(gathering);
+  const Scrape scrape = co_await gather_scrape(call.control);
   HttpResponse response;
   response.body = metrics_text(scrape);
   response.type = "text/plain; version=0.0.4";

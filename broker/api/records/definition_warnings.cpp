@@ -5,8 +5,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/ask.hpp"
 #include "broker/api/devices/unknown_names.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/config/alert_catalog.hpp"
 #include "broker/config/definition_doubts.hpp"
 #include "broker/config/definitions.hpp"
@@ -102,20 +102,18 @@ Watcher read_watcher(BytesView kind, const Bytes& name, BytesView json, bool has
 awaitable<Warnings> warn_of_definition(Control* control, Bytes kind, Bytes name, Bytes json) {
   if (json.empty()) co_return Warnings{};
   if (kind == storage::rule_kind) {
-    auto finding = ask<RuleSchema>(control, 0, schema_question(name));
-    const RuleSchema schema = co_await std::move(finding);
+    const RuleSchema schema = co_await ask<RuleSchema>(control, 0, schema_question(name));
     co_return rule_warnings(name, json, schema);
   }
   if (kind == storage::acl_kind) co_return acl_warnings(*control, name, json);
   if (kind == storage::zone_kind) co_return zone_warnings(*control, name);
   if (kind != storage::alert_kind && kind != storage::trip_kind) co_return Warnings{};
   Question<bool> question = has_state_source;
-  auto asking = ask<bool>(control, 0, std::move(question));
-  const bool has_state = co_await std::move(asking);
+  const bool has_state = co_await ask<bool>(control, 0, std::move(question));
   Watcher watcher = read_watcher(kind, name, json, has_state);
   for (const auto& condition : watcher.conditions) {
-    auto checking = warn_of_unknown_names(control, condition.first, condition.second, "*");
-    const Warnings unknown = co_await std::move(checking);
+    const Warnings unknown =
+        co_await warn_of_unknown_names(control, condition.first, condition.second, "*");
     for (const auto& warning : unknown) {
       // Both checks report a doubtful order of versions.
       if (!std::ranges::contains(watcher.doubts, warning)) watcher.doubts.push_back(warning);

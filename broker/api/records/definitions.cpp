@@ -8,16 +8,16 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/records/definition_warnings.hpp"
-#include "broker/records/record_calls.hpp"
-#include "broker/records/record_mirror.hpp"
 #include "broker/api/records/record_routes.hpp"
-#include "broker/records/zone_json.hpp"
 #include "broker/auth/password_hash.hpp"
 #include "broker/config/alert_catalog.hpp"
 #include "broker/config/definitions.hpp"
 #include "broker/config/rule_schema.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/net/http/json_fields.hpp"
+#include "broker/records/record_calls.hpp"
+#include "broker/records/record_mirror.hpp"
+#include "broker/records/zone_json.hpp"
 #include "broker/text/json/exact_json.hpp"
 
 namespace naru::broker {
@@ -126,28 +126,24 @@ Answer change_definition(Call call, Bytes json, CompleteDefinition complete) {
   auto locking = call.mirror->lock(Patience{call.request, definition_wait_s});
   std::shared_ptr<void> lock = co_await std::move(locking);
   if (!lock) co_return refuse_change(RecordSet::Outcome::busy);
-  auto refreshing = call.mirror->refresh();
-  const bool is_current = co_await std::move(refreshing);
+  const bool is_current = co_await call.mirror->refresh();
   if (!is_current) co_return not_committed();
   const bool is_new = !call.mirror->records()->contains(Bytes{kind} + "/" + name);
   if (is_new && json.empty()) co_return no_such_definition(call.request);
   if (complete != nullptr) {
-    auto completing = complete(&call, std::move(json));
-    Result<Bytes> completed = co_await std::move(completing);
+    Result<Bytes> completed = co_await complete(&call, std::move(json));
     if (!completed) co_return refuse(completed.error());
     json = std::move(*completed);
   }
-  auto checking = call.control->check_definition(kind, name, json);
-  const Result<void> checked = co_await std::move(checking);
+  const Result<void> checked = co_await call.control->check_definition(kind, name, json);
   if (!checked) co_return refuse(checked.error());
   RecordSet::Change change{Bytes{kind}, name, std::nullopt, *if_version};
   if (!json.empty()) change.value = json;
-  auto changing = commit_record(call.control, std::move(change), call.request.abandoned);
-  const std::optional<RecordSet::Verdict> verdict = co_await std::move(changing);
+  const std::optional<RecordSet::Verdict> verdict =
+      co_await commit_record(call.control, std::move(change), call.request.abandoned);
   if (!verdict) co_return not_committed();
   if (verdict->outcome != RecordSet::Outcome::changed) co_return refuse_definition(*verdict);
-  auto announcing = call.mirror->announce_change();
-  const std::vector<std::uint16_t> missing = co_await std::move(announcing);
+  const std::vector<std::uint16_t> missing = co_await call.mirror->announce_change();
   Json answer = definition_json({name, 0, json});
   if (json.empty()) answer["deleted"] = true;
   if (!missing.empty()) answer["missing"] = missing;
@@ -188,8 +184,7 @@ Answer put_completed_definition(Call call, CompleteDefinition complete) {
   if (!fits) co_return refuse(413, fits.error().text);
   auto json = definition_record(call.request);
   if (!json) co_return refuse(json.error());
-  Answer changing = change_definition(std::move(call), std::move(*json), complete);
-  HttpResponse response = co_await std::move(changing);
+  HttpResponse response = co_await change_definition(std::move(call), std::move(*json), complete);
   co_return response;
 }
 

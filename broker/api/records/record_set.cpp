@@ -5,10 +5,10 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/memory_check.hpp"
-#include "broker/records/record_calls.hpp"
-#include "broker/records/record_mirror.hpp"
 #include "broker/api/records/record_routes.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/records/record_calls.hpp"
+#include "broker/records/record_mirror.hpp"
 
 namespace naru::broker {
 namespace {
@@ -58,8 +58,8 @@ Answer change_record(Call call, std::optional<Bytes> value) {
   const auto if_version = parse_if_version(call.request.query);
   if (!if_version) co_return refuse(if_version.error());
   RecordSet::Change change{path[2], path[3], std::move(value), *if_version};
-  auto changing = commit_record(call.control, std::move(change), call.request.abandoned);
-  const std::optional<RecordSet::Verdict> verdict = co_await std::move(changing);
+  const std::optional<RecordSet::Verdict> verdict =
+      co_await commit_record(call.control, std::move(change), call.request.abandoned);
   co_return verdict ? answer_change(path, *verdict) : not_committed();
 }
 
@@ -69,8 +69,8 @@ Answer change_record(Call call, std::optional<Bytes> value) {
 Answer list_records(Call call) {
   if (auto refusal = refuse_record_path(call.request.path)) co_return std::move(*refusal);
   Bytes kind = call.request.path[2];
-  Answer listing = answer_with_page(std::move(call), std::move(kind), "records", record_json);
-  HttpResponse response = co_await std::move(listing);
+  HttpResponse response =
+      co_await answer_with_page(std::move(call), std::move(kind), "records", record_json);
   co_return response;
 }
 
@@ -78,8 +78,8 @@ Answer list_records(Call call) {
 Answer get_record(Call call) {
   const std::vector<Bytes>& path = call.request.path;
   if (auto refusal = refuse_record_path(path)) co_return std::move(*refusal);
-  auto reading = read_record(call.control, path[2], path[3]);
-  const std::optional<RecordSet::Entry> entry = co_await std::move(reading);
+  const std::optional<RecordSet::Entry> entry =
+      co_await read_record(call.control, path[2], path[3]);
   if (!entry) co_return not_committed();
   co_return entry->version == 0 ? no_such_record(path) : reply(record_json(*entry));
 }
@@ -96,8 +96,7 @@ Answer put_record(Call call) {
   }
   if (auto refusal = refuse_without_memory(*call.control, "a record"))
     co_return std::move(*refusal);
-  Answer changing = change_record(std::move(call), std::move(value));
-  HttpResponse response = co_await std::move(changing);
+  HttpResponse response = co_await change_record(std::move(call), std::move(value));
   co_return response;
 }
 
@@ -113,8 +112,7 @@ Answer list_record_changes(Call call) {
 
 // POST /v1/internal/records/refresh
 Answer refresh_records(Call call) {
-  auto refreshing = call.mirror->refresh();
-  const bool is_current = co_await std::move(refreshing);
+  const bool is_current = co_await call.mirror->refresh();
   co_return is_current ? reply(Json::object()) : refuse(503, "the record set is unreachable");
 }
 

@@ -3,8 +3,8 @@
 // GET /v1/sink-options: the kinds, options, hosts and secret names for defining a sink.
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/control.hpp"
 #include "broker/api/sinks/sink_routes.hpp"
+#include "broker/calls/control.hpp"
 #include "broker/config/sink_definition.hpp"
 
 namespace naru::broker {
@@ -31,8 +31,7 @@ Json definable_kinds_json() {
 }  // namespace
 
 Answer get_sink_options(Call call) {
-  auto asking = call.control->sink_hosts();
-  const std::vector<HostGrant> grants = co_await std::move(asking);
+  const std::vector<HostGrant> grants = co_await call.control->sink_hosts();
   Json hosts = Json::array();
   for (const HostGrant& each : grants) {
     hosts.push_back(

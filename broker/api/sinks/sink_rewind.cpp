@@ -7,11 +7,11 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/ask.hpp"
-#include "broker/calls/lane_calls.hpp"
 #include "broker/api/sinks/resend_count.hpp"
 #include "broker/api/sinks/sink_routes.hpp"
 #include "broker/api/streams/rewind_point.hpp"
+#include "broker/calls/ask.hpp"
+#include "broker/calls/lane_calls.hpp"
 #include "broker/session/leader/lane_streams.hpp"
 #include "broker/shard/shard_core.hpp"
 
@@ -84,8 +84,7 @@ awaitable<Result<std::uint64_t>> plan_lane_rewind(const RewindPass* pass, const 
         const Result<RewindPoint> found = find_rewind_point(store, stream, span, order, to);
         return found ? include_redriven(store, stream, span, *found) : found;
       };
-  auto searching = ask_store(pass->control, std::move(search));
-  const Result<RewindPoint> point = co_await std::move(searching);
+  const Result<RewindPoint> point = co_await ask_store(pass->control, std::move(search));
   if (!point) co_return point.error();
   const auto count = std::make_shared<ResendCount>(pass->stream, pass->sink, *lane, point->offset);
   for (; !count->is_done() && totals->count_steps < count_steps_max; ++totals->count_steps) {
@@ -102,14 +101,12 @@ awaitable<Result<std::uint64_t>> plan_lane_rewind(const RewindPass* pass, const 
 
 // A lane that cannot be read or written stays out of `totals->lanes`.
 awaitable<void> rewind_shard(const RewindPass* pass, std::uint16_t shard, RewindTotals* totals) {
-  auto asking = ask_rewind_lanes(pass, shard);
-  const std::vector<RewindLane> lanes = co_await std::move(asking);
+  const std::vector<RewindLane> lanes = co_await ask_rewind_lanes(pass, shard);
   std::vector<SinkPlace> places;
   for (const RewindLane& each : lanes) {
     const SinkLane& lane = each.position;
     if (pass->id != 0 && lane.rewind == pass->id) continue;  // The pass is being repeated.
-    auto planning = plan_lane_rewind(pass, &lane, &each.runs, totals);
-    const Result<std::uint64_t> offset = co_await std::move(planning);
+    const Result<std::uint64_t> offset = co_await plan_lane_rewind(pass, &lane, &each.runs, totals);
     if (!offset) continue;
     places.push_back({lane.lane, *offset, pass->id});
     if (pass->id == 0) totals->lanes.insert(lane.lane);
@@ -119,11 +116,9 @@ awaitable<void> rewind_shard(const RewindPass* pass, std::uint16_t shard, Rewind
                                                            ShardCore& core, std::uint64_t request) {
     return core.lanes().streams().put_rewinds(copy.stream, copy.sink, places, request);
   };
-  auto committing = pass->control->commit(shard, std::move(put));
-  co_await std::move(committing);
+  co_await pass->control->commit(shard, std::move(put));
   // A commit also succeeds when it skips a lane that has changed its leader.
-  auto checking = ask_rewind_lanes(pass, shard);
-  const std::vector<RewindLane> stored = co_await std::move(checking);
+  const std::vector<RewindLane> stored = co_await ask_rewind_lanes(pass, shard);
   for (const RewindLane& each : stored) {
     if (each.position.rewind == pass->id) totals->lanes.insert(each.position.lane);
   }
@@ -132,8 +127,7 @@ awaitable<void> rewind_shard(const RewindPass* pass, std::uint16_t shard, Rewind
 Answer rewind_own_lanes(const RewindPass* pass) {
   RewindTotals totals;
   for (std::uint16_t shard = 0; shard < pass->control->shards(); ++shard) {
-    auto rewinding = rewind_shard(pass, shard, &totals);
-    co_await std::move(rewinding);
+    co_await rewind_shard(pass, shard, &totals);
   }
   co_return reply(totals.json());
 }
@@ -195,11 +189,9 @@ Answer rewind_sink(Call call) {  // NOLINT(performance-unnecessary-value-param):
   const auto is_dry = flag_parameter(call.request.query, "dry_run");
   if (!is_dry) co_return refuse(is_dry.error());
   if (call.request.passed_on) {
-    Answer rewinding = rewind_own_lanes(&*pass);
-    co_return co_await std::move(rewinding);
+    co_return co_await rewind_own_lanes(&*pass);
   }
-  auto counting = run_rewind_pass(&*pass, &call);
-  RewindTotals totals = co_await std::move(counting);
+  RewindTotals totals = co_await run_rewind_pass(&*pass, &call);
   if (totals.lanes.size() != cluster::lane_count) {
     co_return refuse(503,
                      "nothing was rewound, because some lanes are unavailable or their leader "
@@ -209,8 +201,7 @@ Answer rewind_sink(Call call) {  // NOLINT(performance-unnecessary-value-param):
     // The clock separates the ids of concurrent requests, and those before and after a restore.
     pass->id = 1 + (totals.highest_id + static_cast<RewindId>(call.control->wall() % 4096)) %
                        rewind_id_max;
-    auto storing = run_rewind_pass(&*pass, &call);
-    totals = co_await std::move(storing);
+    totals = co_await run_rewind_pass(&*pass, &call);
     if (totals.lanes.size() != cluster::lane_count) {
       co_return refuse(
           503, "some lanes could not store the rewind; repeat it when naru status is green");

@@ -5,12 +5,12 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/control.hpp"
-#include "broker/calls/lane_calls.hpp"
-#include "broker/records/record_mirror.hpp"
 #include "broker/api/records/record_routes.hpp"
 #include "broker/api/streams/stream_routes.hpp"
+#include "broker/calls/control.hpp"
+#include "broker/calls/lane_calls.hpp"
 #include "broker/config/definitions.hpp"
+#include "broker/records/record_mirror.hpp"
 #include "storage/base/features_6.hpp"
 
 namespace naru::broker {
@@ -56,8 +56,7 @@ awaitable<Result<Bytes>> complete_stream(const Call* call, Bytes json) {
   const OptionSpec& spec = find_option(stream_options(), "retention")->spec;
   const std::int64_t in_force = retention_ms_in_force(*call, spec);
   if (in_force == 0) {
-    auto checking = check_no_records_left(call);
-    const Result<void> checked = co_await std::move(checking);
+    const Result<void> checked = co_await check_no_records_left(call);
     if (!checked) co_return checked.error();
     co_return json;
   }

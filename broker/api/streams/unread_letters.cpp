@@ -47,11 +47,9 @@ awaitable<std::string> ask_unread_letters(Call call, std::vector<SinkFacts> sink
   const StreamWish wish = dead_letter_wish();
   // A sink of the dead letters is their reader, and reports its own lag and loss.
   if (std::ranges::count(sinks, wish.name, &SinkFacts::stream) != 0) co_return std::string{};
-  auto asking = ask_state(call.control, wish, 0);
-  const StreamState state = co_await std::move(asking);
+  const StreamState state = co_await ask_state(call.control, wish, 0);
   if (describe_unread_letters({}, state.spans).empty()) co_return std::string{};
-  Answer listing = list_consumers(call.derive("GET", wish.path + "/consumers"));
-  const HttpResponse listed = co_await std::move(listing);
+  const HttpResponse listed = co_await list_consumers(call.derive("GET", wish.path + "/consumers"));
   const auto body = parse_json(listed.body);
   if (listed.status != 200 || !body)
     co_return std::string{"there may be unread dead letters; a node did not respond"};
@@ -63,8 +61,7 @@ Answer mark_cleared_letters(Call call, HttpResponse cleared) {
   const StreamWish wish = dead_letter_wish();
   if (cleared.status != 200 || call.request.path[2] != wish.name || call.request.passed_on)
     co_return cleared;
-  auto asking = ask_state(call.control, wish, 0);
-  const StreamState state = co_await std::move(asking);
+  const StreamState state = co_await ask_state(call.control, wish, 0);
   StreamCursor position = clamp({}, state.spans);
   position.store = call.control->store_id();
   Call put = call.derive("PUT", wish.path + "/consumers/" + Bytes{clearing_consumer},

@@ -3,9 +3,9 @@
 // POST /v1/publish. It responds when an MQTT client would get its PUBACK.
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/control.hpp"
 #include "broker/api/topics/publish_request.hpp"
 #include "broker/api/topics/topic_routes.hpp"
+#include "broker/calls/control.hpp"
 #include "broker/session/context/topic_class.hpp"
 #include "broker/session/front/delayed_topic.hpp"
 #include "broker/session/publish/publisher.hpp"
@@ -104,8 +104,7 @@ Answer post_publish(Call call) {
             ShardCore& core, std::uint64_t request) {
           return try_publish(*attempt, core, request, wall, now);
         };
-    auto committing = call.control->commit(shard, std::move(publish));
-    const bool is_stored = co_await std::move(committing);
+    const bool is_stored = co_await call.control->commit(shard, std::move(publish));
     if (auto& refusal = attempt->refusal) co_return std::move(*refusal);
     if (!is_stored) {
       co_return refuse(503,
@@ -114,8 +113,7 @@ Answer post_publish(Call call) {
     }
     if (!attempt->is_paused) co_return reply(Json{{"matched", attempt->is_matched}});
     if (patience.over()) co_return refuse(503, "publishing is paused on this node; try again");
-    auto pausing = Patience::pause();
-    co_await std::move(pausing);
+    co_await Patience::pause();
   }
 }
 

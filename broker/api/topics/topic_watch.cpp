@@ -80,8 +80,7 @@ void TopicWatch::receive() {
 awaitable<bool> TopicWatch::await_subscription() {
   const Patience patience{is_abandoned_, subscription_wait_s};
   while (!is_subscribed_ && !has_ended_ && !patience.over()) {
-    auto pausing = Patience::pause();
-    co_await std::move(pausing);
+    co_await Patience::pause();
     receive();
   }
   co_return is_subscribed_;
@@ -93,8 +92,7 @@ awaitable<std::optional<Bytes>> TopicWatch::next_event() {
     mqtt::encode(mqtt::Pingreq{}, watch_version, ping);
     send(ping);
     for (int pause = 0; pause < pauses_per_window && !has_ended_; ++pause) {
-      auto pausing = Patience::pause();
-      co_await std::move(pausing);
+      co_await Patience::pause();
       receive();
     }
     if (has_ended_ || is_abandoned_()) co_return std::nullopt;

@@ -27,8 +27,7 @@ Answer watch_topics(Call call) {
   const int fd = (*call.connect)(client_id, call.request.caller);
   if (fd < 0) co_return refuse(503, "the broker has no free file descriptor; try again");
   const auto watch = std::make_shared<TopicWatch>(fd, client_id, filter, call.request.abandoned);
-  auto subscribing = watch->await_subscription();
-  const bool is_subscribed = co_await std::move(subscribing);
+  const bool is_subscribed = co_await watch->await_subscription();
   if (!is_subscribed) {
     co_return refuse(503, "the broker did not accept the subscription; see naru status");
   }

@@ -8,10 +8,10 @@
 #include <boost/asio/detached.hpp>
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/all_nodes.hpp"
-#include "broker/calls/ask.hpp"
 #include "broker/app/store/backup.hpp"
 #include "broker/app/store/backup_files.hpp"
+#include "broker/calls/all_nodes.hpp"
+#include "broker/calls/ask.hpp"
 #include "broker/session/leader/lane_outboxes.hpp"
 #include "broker/session/leader/spool.hpp"
 
@@ -95,13 +95,11 @@ awaitable<void> BackupSource::set_pause(StoreMillis until) {
     core.lanes().outboxes().pause_until(until);
     return true;
   };
-  auto changing = ask_all<bool>(&control_, change);
-  co_await std::move(changing);
+  co_await ask_all<bool>(&control_, change);
 }
 
 awaitable<void> BackupSource::end() {
-  auto resuming = set_pause(0);
-  co_await std::move(resuming);
+  co_await set_pause(0);
   auto deleting = run_([data = node_.config.persistence_location] {
     clean_up(data);
     return Result<void>{};
@@ -118,15 +116,12 @@ awaitable<void> BackupSource::end_when_silent(std::uint64_t id) {
 }
 
 awaitable<HttpResponse> BackupSource::pause() {
-  auto pausing = set_pause(control_.store_now() + backup_pause_max);
-  co_await std::move(pausing);
+  co_await set_pause(control_.store_now() + backup_pause_max);
   const Patience patience{HttpRequest{}, backup_wait_seconds};
   while (!patience.over()) {
-    auto asking = ask_all<bool>(&control_, has_messages_in_transit);
-    const std::vector<bool> busy = co_await std::move(asking);
+    const std::vector<bool> busy = co_await ask_all<bool>(&control_, has_messages_in_transit);
     if (std::ranges::count(busy, true) == 0) co_return reply(Json::object());
-    auto moment = Patience::pause();
-    co_await std::move(moment);
+    co_await Patience::pause();
   }
   co_return refuse(503, "it is waiting for another node");
 }
@@ -147,11 +142,10 @@ std::vector<std::uint64_t> BackupSource::indexes_of(Position position) {
 }
 
 awaitable<HttpResponse> BackupSource::positions() {
-  auto waiting = await_fresh_status(&control_);
-  co_await std::move(waiting);
+  co_await await_fresh_status(&control_);
   Json body{{"applied", indexes_of(Position::acknowledged)}};
-  auto asking = ask_all<std::uint32_t>(&control_, highest_term_on);
-  const std::vector<std::uint32_t> terms = co_await std::move(asking);
+  const std::vector<std::uint32_t> terms =
+      co_await ask_all<std::uint32_t>(&control_, highest_term_on);
   body["term"] = std::ranges::max(terms);
   co_return reply(body);
 }
@@ -163,15 +157,13 @@ awaitable<HttpResponse> BackupSource::checkpoint(std::vector<std::uint64_t> need
   while (lanes_at(indexes_of(Position::written), needed) !=
              lanes_at(indexes_of(Position::written), any_copy) &&
          !patience.over()) {
-    auto moment = Patience::pause();
-    co_await std::move(moment);
+    co_await Patience::pause();
   }
   std::vector<std::uint16_t> lanes = lanes_at(indexes_of(Position::written), needed);
   MakeCopy make;
   if (!lanes.empty())
     make = [this](const std::string& directory) { return node_.store.kv->checkpoint(directory); };
-  auto copying = reply_with_copy(std::move(make), std::move(lanes));
-  co_return co_await std::move(copying);
+  co_return co_await reply_with_copy(std::move(make), std::move(lanes));
 }
 
 awaitable<HttpResponse> BackupSource::copy_retained() {
@@ -199,8 +191,7 @@ awaitable<HttpResponse> BackupSource::reply_with_copy(MakeCopy make,
   const Result<void> made = co_await std::move(making);
   if (!made) co_return refuse(made.error());
   // A lane may have left this node meanwhile.
-  auto waiting = await_fresh_status(&control_);
-  co_await std::move(waiting);
+  co_await await_fresh_status(&control_);
   std::erase_if(lanes,
                 [now = indexes_of(Position::written)](LaneId lane) { return now[lane] == 0; });
   body["lanes"] = lanes;

@@ -63,15 +63,13 @@ awaitable<Result<Bytes>> ClusterBackup::send(MemberNumber member, const char* st
   request["id"] = id_;
   std::optional<HttpResponse> response;
   if (member == members_.front()) {
-    auto answering = own_.answer(std::move(request));
-    response = co_await std::move(answering);
+    response = co_await own_.answer(std::move(request));
   } else {
     HttpRequest passed;
     passed.method = "POST";
     passed.target = "/v1/internal/backup";
     passed.body = dump(request);
-    auto passing = control_.pass_on(member, std::move(passed));
-    response = co_await std::move(passing);
+    response = co_await control_.pass_on(member, std::move(passed));
   }
   if (response && response->status == 200) co_return std::move(response->body);
   const Json refusal = parse_json(response ? response->body : "").value_or(Json::object());
@@ -85,8 +83,7 @@ awaitable<Result<void>> ClusterBackup::send_to_all(const char* step) {
   all_sent_at_ = control_.store_now();
   Result<void> result;
   for (const MemberNumber member : members_) {
-    auto sending = send(member, step, Json::object());
-    const Result<Bytes> sent = co_await std::move(sending);
+    const Result<Bytes> sent = co_await send(member, step, Json::object());
     if (!sent && result) result = sent.error();
   }
   co_return result;
@@ -97,8 +94,7 @@ awaitable<Result<std::vector<std::uint64_t>>> ClusterBackup::find_positions() {
   const Patience patience{HttpRequest{}, control_.replication() ? backup_leader_seconds : 0};
   do {
     for (const MemberNumber member : members_) {
-      auto sending = send(member, "positions", Json::object());
-      const Result<Bytes> sent = co_await std::move(sending);
+      const Result<Bytes> sent = co_await send(member, "positions", Json::object());
       if (!sent) co_return sent.error();
       const Json body = Json::parse(*sent);
       manifest_.term = std::max(manifest_.term, body.at("term").get<std::uint32_t>());
@@ -111,11 +107,9 @@ awaitable<Result<std::vector<std::uint64_t>>> ClusterBackup::find_positions() {
 }
 
 awaitable<Result<void>> ClusterBackup::take_checkpoints() {
-  auto pausing = send_to_all("pause");
-  const Result<void> paused = co_await std::move(pausing);
+  const Result<void> paused = co_await send_to_all("pause");
   if (!paused) co_return paused;
-  auto finding = find_positions();
-  Result<std::vector<std::uint64_t>> needed = co_await std::move(finding);
+  Result<std::vector<std::uint64_t>> needed = co_await find_positions();
   if (!needed) co_return needed.error();
   std::ptrdiff_t missing = cluster::lane_count;
   for (auto member = members_.begin(); member != members_.end() && missing != 0; ++member) {
@@ -129,8 +123,7 @@ awaitable<Result<void>> ClusterBackup::take_checkpoints() {
     if (!part.lanes.empty()) manifest_.parts.push_back(std::move(part));
   }
   if (missing != 0) co_return lanes_unavailable(missing);
-  auto resuming = send_to_all("resume");
-  co_return co_await std::move(resuming);
+  co_return co_await send_to_all("resume");
 }
 
 // A retained message is in no lane, and is acknowledged before every member has it.
@@ -138,8 +131,7 @@ awaitable<Result<void>> ClusterBackup::take_retained() {
   for (const MemberNumber member : members_) {
     if (member == faulty_ || std::ranges::count(manifest_.parts, member, &BackupPart::node) != 0)
       continue;
-    auto sending = send(member, "retained", Json::object());
-    const Result<Bytes> sent = co_await std::move(sending);
+    const Result<Bytes> sent = co_await send(member, "retained", Json::object());
     if (!sent) co_return blame(member, sent.error());
     manifest_.parts.push_back(parse_backup_part(member, *sent));
   }
@@ -153,8 +145,7 @@ awaitable<Result<void>> ClusterBackup::fetch(const BackupPart* part,
   std::uint64_t offset = 0;
   do {
     if (control_.store_now() > all_sent_at_ + backup_keep_alive) {
-      auto keeping = send_to_all("wait");
-      const Result<void> kept = co_await std::move(keeping);
+      const Result<void> kept = co_await send_to_all("wait");
       static_cast<void>(kept);  // It matters only if that member is read later.
     }
     Result<Bytes> piece = Bytes{};
@@ -175,16 +166,13 @@ awaitable<Result<void>> ClusterBackup::fetch(const BackupPart* part,
 }
 
 awaitable<Result<void>> ClusterBackup::write(std::string directory) {
-  auto taking = take_checkpoints();
-  const Result<void> taken = co_await std::move(taking);
+  const Result<void> taken = co_await take_checkpoints();
   if (!taken) co_return taken;
-  auto completing = take_retained();
-  const Result<void> completed = co_await std::move(completing);
+  const Result<void> completed = co_await take_retained();
   if (!completed) co_return completed;
   for (BackupPart& part : manifest_.parts) {
     for (backup_files::StoredFile& file : part.files) {
-      auto fetching = fetch(&part, &file);
-      const Result<void> fetched = co_await std::move(fetching);
+      const Result<void> fetched = co_await fetch(&part, &file);
       if (!fetched) co_return fetched;
     }
   }
@@ -193,8 +181,7 @@ awaitable<Result<void>> ClusterBackup::write(std::string directory) {
         run_([path = *partial_ / part.folder()] { return backup_files::verify_copy(path); });
     const Result<void> verified = co_await std::move(verifying);
     if (verified || verified.error().code == Errc::newer) continue;  // Its own build reads it.
-    auto reporting = send(part.node, "verify", Json::object());
-    const Result<Bytes> reported = co_await std::move(reporting);
+    const Result<Bytes> reported = co_await send(part.node, "verify", Json::object());
     static_cast<void>(reported);  // The member's own pass finds the damage later.
     const Bytes text = "no backup was made; " + member_label(control_.members(), part.node) + ": " +
                        verified.error().text;
@@ -211,8 +198,7 @@ awaitable<Result<void>> ClusterBackup::write(std::string directory) {
 awaitable<Result<BackupTold>> ClusterBackup::take(std::string directory) {
   if (members_.empty())
     co_return Error{Errc::busy, "this node is not in a cluster; use naru store backup"};
-  auto trying = attempt(directory);
-  Result<BackupTold> taken = co_await std::move(trying);
+  Result<BackupTold> taken = co_await attempt(directory);
   // With three members, two have each acknowledged retained message. So one can be left out.
   const bool has_spare = control_.replication() && members_.size() >= 3 &&
                          members_.size() == control_.members().size();
@@ -221,8 +207,7 @@ awaitable<Result<BackupTold>> ClusterBackup::take(std::string directory) {
       {{"number", faulty_}, {"reason", taken.error().text}});
   ++id_;
   manifest_.parts.clear();
-  auto repeating = attempt(std::move(directory));
-  co_return co_await std::move(repeating);
+  co_return co_await attempt(std::move(directory));
 }
 
 Error ClusterBackup::blame(MemberNumber member, Error error) {
@@ -239,10 +224,8 @@ awaitable<Result<BackupTold>> ClusterBackup::attempt(std::string directory) {
   });
   Result<void> step = co_await std::move(beginning);
   if (!step) co_return step.error();
-  auto writing = write(directory);
-  step = co_await std::move(writing);
-  auto ending = send_to_all("end");
-  const Result<void> ended = co_await std::move(ending);
+  step = co_await write(directory);
+  const Result<void> ended = co_await send_to_all("end");
   static_cast<void>(ended);  // A member that has missed it ends by itself.
   if (step) {
     const BackupFacts facts = manifest_.facts(directory);

@@ -60,8 +60,7 @@ awaitable<void> FormatKeeper::advance(Control* control) {
     auto step = agreed > facts_.version ? mark_store(control, agreed) : ask_members(control);
     co_await std::move(step);
     if (!facts_.can_rise() || !facts_.held_by.empty() || patience.over()) break;
-    auto pausing = Patience::pause(5);
-    co_await std::move(pausing);
+    co_await Patience::pause(5);
   }
   is_advancing_ = false;
 }
@@ -74,8 +73,7 @@ awaitable<void> FormatKeeper::ask_members(Control* control) {
   for (const MemberFacts& member : members) {
     FormatVersion highest = member.state == "self" ? facts_.highest : format_version_min;
     if (member.linked) {
-      auto asking = get_from_node(control, member.number, "/v1/nodes");
-      const Json answer = co_await std::move(asking);
+      const Json answer = co_await get_from_node(control, member.number, "/v1/nodes");
       highest = answer.value("max_format_version", format_version_min);
       is_held = is_held || (!answer.empty() && highest <= facts_.version);
     }
@@ -96,8 +94,7 @@ awaitable<void> FormatKeeper::mark_store(Control* control, FormatVersion version
         core.lanes().put_meta(storage::node_key, row, request);
         return true;
       };
-  auto committing = control->commit(0, std::move(write));
-  const bool is_stored = co_await std::move(committing);
+  const bool is_stored = co_await control->commit(0, std::move(write));
   if (!is_stored) co_return;
   facts_.version = version;
   facts_.held_by.clear();

@@ -70,8 +70,8 @@ awaitable<void> SettingsWatch::compare(Control* control) {
       rejected_before_ = member.refused_datagrams;
     }
     if (!member.linked) continue;
-    auto calling = call_node(control, member.number, make_request("GET", "/v1/nodes"));
-    const HttpResponse response = co_await std::move(calling);
+    const HttpResponse response =
+        co_await call_node(control, member.number, make_request("GET", "/v1/nodes"));
     take_response(member.number, response.body);
   }
 }

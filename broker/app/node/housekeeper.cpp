@@ -6,17 +6,17 @@
 #include <boost/asio/detached.hpp>
 
 #include "broker/api/clients/flapping_clients.hpp"
-#include "broker/services/streams/stream_bytes.hpp"
 #include "broker/api/streams/stream_routes.hpp"
-#include "broker/app/node/api_endpoint.hpp"
 #include "broker/app/membership/damage_repair.hpp"
-#include "broker/app/watch/early_trim.hpp"
-#include "broker/app/reload/reloader.hpp"
+#include "broker/app/node/api_endpoint.hpp"
 #include "broker/app/pipeline/left_event_streams.hpp"
+#include "broker/app/reload/reloader.hpp"
 #include "broker/app/store/node_retention.hpp"
 #include "broker/app/store/scrubber.hpp"
 #include "broker/app/store/space_keeper.hpp"
 #include "broker/app/store/store_verifier.hpp"
+#include "broker/app/watch/early_trim.hpp"
+#include "broker/services/streams/stream_bytes.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -44,14 +44,12 @@ std::vector<StreamRetention> undisputed(std::vector<StreamRetention> streams,
 }
 
 awaitable<void> watch_rules(Control* control, RuleWatch* watch, Instant now) {
-  auto asking = ask_rules(control);
-  const std::vector<RuleTotals> rules = co_await std::move(asking);
+  const std::vector<RuleTotals> rules = co_await ask_rules(control);
   watch->update(rules, now);
 }
 
 awaitable<void> watch_flapping(Control* control, FlappingWatch* watch, ApiEndpoint* api) {
-  auto asking = ask_flapping(control);
-  std::vector<FlappingClient> clients = co_await std::move(asking);
+  std::vector<FlappingClient> clients = co_await ask_flapping(control);
   watch->update(clients);
   api->keep_records(std::move(clients));
 }

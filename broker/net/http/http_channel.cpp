@@ -86,8 +86,7 @@ awaitable<bool> HttpChannel::read() {
     input_ += tls_ ? tls_->receive(received, scratch, answer) : received;
     if (answer.empty()) continue;
     if (is_handshake && input_.size() == before) handshake_wait_ += input_age();
-    auto writing = write_wire(std::move(answer));
-    const bool is_written = co_await std::move(writing);
+    const bool is_written = co_await write_wire(std::move(answer));
     if (!is_written) co_return false;
   }
   co_return true;
@@ -100,8 +99,7 @@ awaitable<bool> HttpChannel::write(Bytes bytes) {
     tls_->send(bytes, wire);
     bytes = std::move(wire);
   }
-  auto writing = write_wire(std::move(bytes));
-  const bool is_written = co_await std::move(writing);
+  const bool is_written = co_await write_wire(std::move(bytes));
   co_return is_written;
 }
 
@@ -119,8 +117,7 @@ awaitable<void> HttpChannel::finish() {
   if (tls_) {
     Bytes wire;
     tls_->say_goodbye(wire);
-    auto writing = write_wire(std::move(wire));
-    co_await std::move(writing);
+    co_await write_wire(std::move(wire));
   }
   boost::system::error_code ignored;
   socket_.shutdown(Socket::shutdown_send, ignored);

@@ -89,16 +89,14 @@ awaitable<HttpExchange::Failure> HttpExchange::read_until(bool is_whole) {
         co_return response_to_error(error);
       }
     }
-    auto reading = channel_.read();
-    const bool has_more = co_await std::move(reading);
+    const bool has_more = co_await channel_.read();
     if (!has_more) co_return HttpResponse{0, {}, {}};
   }
   co_return std::nullopt;
 }
 
 awaitable<HttpExchange::Failure> HttpExchange::read_header(HttpRequest* request) {
-  auto reading = read_until(false);
-  Failure failure = co_await std::move(reading);
+  Failure failure = co_await read_until(false);
   if (failure) co_return failure;
   const auto& header = parser_->get();
   request->method = Bytes{header.method_string()};
@@ -145,8 +143,7 @@ awaitable<bool> HttpExchange::send_continue() {
   if (std::exchange(has_continued_, true) ||
       !boost::beast::iequals(parser_->get()[http::field::expect], "100-continue"))
     co_return true;
-  auto writing = channel_.write("HTTP/1.1 100 Continue\r\n\r\n");
-  const bool is_written = co_await std::move(writing);
+  const bool is_written = co_await channel_.write("HTTP/1.1 100 Continue\r\n\r\n");
   co_return is_written;
 }
 
@@ -154,11 +151,9 @@ awaitable<bool> HttpExchange::send_continue() {
 awaitable<std::optional<Bytes>> HttpExchange::read_piece() {
   if (unread_ == 0) co_return Bytes{};
   channel_.set_stall_limit(stall_limit);
-  auto continuing = send_continue();
-  bool is_open = co_await std::move(continuing);
+  bool is_open = co_await send_continue();
   if (is_open && channel_.input().empty()) {
-    auto reading = channel_.read();
-    is_open = co_await std::move(reading);
+    is_open = co_await channel_.read();
   }
   channel_.clear_deadline();
   if (!is_open) co_return std::nullopt;
@@ -173,12 +168,10 @@ awaitable<HttpExchange::Failure> HttpExchange::read_body(HttpRequest* request) {
     request->upload = {unread_, [this] { return read_piece(); }};
     co_return std::nullopt;
   }
-  auto continuing = send_continue();
-  const bool is_written = co_await std::move(continuing);
+  const bool is_written = co_await send_continue();
   if (!is_written) co_return HttpResponse{0, {}, {}};
   parser_->eager(true);
-  auto reading = read_until(true);
-  Failure failure = co_await std::move(reading);
+  Failure failure = co_await read_until(true);
   if (!failure) request->body = std::move(parser_->get().body());
   co_return failure;
 }
@@ -187,18 +180,16 @@ awaitable<bool> HttpExchange::respond(HttpResponse response, bool is_last) {
   const bool is_head = parser_->is_header_done() && parser_->get().method() == http::verb::head;
   const bool keeps_alive = !is_last && parser_->is_done() && parser_->keep_alive();
   if (response.length) {
-    auto sending = send_sized(std::move(response), keeps_alive, !is_head);
-    const bool is_sent = co_await std::move(sending);
+    const bool is_sent = co_await send_sized(std::move(response), keeps_alive, !is_head);
     co_return is_sent&& keeps_alive;
   }
   if (response.more && !is_head) {
-    auto streaming = stream(std::move(response));
-    co_await std::move(streaming);
+    co_await stream(std::move(response));
     co_return false;
   }
   channel_.set_stall_limit(stall_limit);
-  auto writing = channel_.write(whole_response(std::move(response), keeps_alive, !is_head));
-  const bool is_written = co_await std::move(writing);
+  const bool is_written =
+      co_await channel_.write(whole_response(std::move(response), keeps_alive, !is_head));
   co_return is_written&& keeps_alive;
 }
 
@@ -208,11 +199,9 @@ awaitable<bool> HttpExchange::send_sized(HttpResponse response, bool keeps_alive
                                "Content-Length: " + std::to_string(length) + "\r\n\r\n";
   while (piece && !piece->empty()) {
     channel_.set_stall_limit(stall_limit);
-    auto writing = channel_.write(std::move(*piece));
-    const bool is_written = co_await std::move(writing);
+    const bool is_written = co_await channel_.write(std::move(*piece));
     if (!is_written || !has_body) co_return is_written;
-    auto coming = response.more();
-    piece = co_await std::move(coming);
+    piece = co_await response.more();
   }
   co_return piece.has_value();
 }
@@ -231,8 +220,7 @@ awaitable<void> HttpExchange::stream(HttpResponse response) {
     const bool is_written = co_await std::move(writing);
     if (!is_written || piece->empty()) co_return;
     channel_.clear_deadline();
-    auto coming = response.more();
-    piece = co_await std::move(coming);
+    piece = co_await response.more();
   }
 }
 

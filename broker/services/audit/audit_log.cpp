@@ -7,10 +7,10 @@
 #include <boost/asio/this_coro.hpp>
 #include <nlohmann/json.hpp>
 
-#include "broker/services/audit/audit_message.hpp"
 #include "broker/calls/control.hpp"
-#include "broker/records/zone_json.hpp"
 #include "broker/net/http/no_throw.hpp"
+#include "broker/records/zone_json.hpp"
+#include "broker/services/audit/audit_message.hpp"
 #include "broker/session/publish/publisher.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "cluster/lanes/lane_id.hpp"
@@ -120,8 +120,7 @@ awaitable<void> AuditLog::finish(Json record, const HttpResponse* response) {
     const auto created = parse_json_except_shapes(response->body);
     if (created && created->contains("id")) record["id"] = created->at("id");
   }
-  auto storing = store(std::move(record));
-  co_await std::move(storing);
+  co_await store(std::move(record));
 }
 
 awaitable<void> AuditLog::store(Json record) {

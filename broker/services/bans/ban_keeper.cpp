@@ -42,13 +42,11 @@ awaitable<void> BanKeeper::run(Round round) {
     if (!client.only_user) continue;  // It is unknown which of its users is to blame.
     if (client.last_at + flapping_settled_after < control_.wall()) continue;
     ++count;
-    auto banning = ban_flapping(&client, round.flapping_ban);
-    const bool is_banned = co_await std::move(banning);
+    const bool is_banned = co_await ban_flapping(&client, round.flapping_ban);
     if (!is_banned) break;
   }
   if (!round.bans || control_.home_elsewhere(RecordSet::key) != 0) co_return;
-  auto deleting = delete_expired(round.bans.get());
-  co_await std::move(deleting);
+  co_await delete_expired(round.bans.get());
 }
 
 awaitable<bool> BanKeeper::ban_flapping(const FlappingClient* client, Millis duration) {
@@ -71,14 +69,12 @@ awaitable<bool> BanKeeper::ban_flapping(const FlappingClient* client, Millis dur
   std::function<void(ShardCore&)> forget = [client_id](ShardCore& core) {
     core.lanes().parts().reconnects.forget(client_id);
   };
-  auto forgetting = control_.run(control_.shard_of(client_id), std::move(forget));
-  co_await std::move(forgetting);
+  co_await control_.run(control_.shard_of(client_id), std::move(forget));
   if (response.status == 409) co_return true;
   log(Severity::warning, "client_banned", {{"client", client_id}, {"rule", describe_ban(ban)}});
   std::optional<Json> audited = audit_.begin(shown, "putBan", true);
   if (!audited) co_return true;
-  auto auditing = audit_.finish(std::move(*audited), &response);
-  co_await std::move(auditing);
+  co_await audit_.finish(std::move(*audited), &response);
   co_return true;
 }
 

@@ -3,11 +3,11 @@
 
 #include <algorithm>
 
-#include "broker/services/commands/command_request.hpp"
 #include "broker/calls/control.hpp"
+#include "broker/net/http/no_throw.hpp"
 #include "broker/services/campaigns/campaign_progress.hpp"
 #include "broker/services/campaigns/rollout_calls.hpp"
-#include "broker/net/http/no_throw.hpp"
+#include "broker/services/commands/command_request.hpp"
 #include "broker/session/leader/record_set.hpp"
 #include "storage/base/log.hpp"
 
@@ -49,8 +49,7 @@ awaitable<void> CampaignRunner::run() {
   while (!is_stopped_) {
     is_woken_ = false;
     selections_.expire(RequestClock::of_thread().now());
-    auto round = do_round();
-    const Duration pause = co_await std::move(round);
+    const Duration pause = co_await do_round();
     timer_.expires_after(is_woken_ ? Duration{0} : pause);
     auto woken = co_await timer_.async_wait(no_throw);
     static_cast<void>(woken);
@@ -60,8 +59,7 @@ awaitable<void> CampaignRunner::run() {
 awaitable<Duration> CampaignRunner::do_round() {
   std::optional<StoredCampaigns> stored;
   if (control_.home_elsewhere(RecordSet::key) == 0) {
-    auto peeking = peek_campaigns(&control_);
-    stored = co_await std::move(peeking);
+    stored = co_await peek_campaigns(&control_);
   }
   // A new campaign calls wake(). In a cluster, campaigns also arrive with a lane.
   const bool needs_no_round = stored && stored->campaigns.empty() && control_.members().empty();
@@ -79,19 +77,16 @@ awaitable<Duration> CampaignRunner::do_round() {
     if (is_stopped_) break;
     if (campaign.has_sender_ended && campaign.can_be_cancelled()) {
       campaign.stage = Stage::cancelled;
-      auto writing = write_campaign(&control_, &campaign);
-      const bool is_written = co_await std::move(writing);
+      const bool is_written = co_await write_campaign(&control_, &campaign);
       if (!is_written) continue;
     }
     if (campaign.stage == Stage::held) {
       // Counting a rollout keeps its results.
-      auto counting = pace_of(campaign).stages.step(&control_, &api_, &campaign);
-      co_await std::move(counting);
+      co_await pace_of(campaign).stages.step(&control_, &api_, &campaign);
       continue;
     }
     if (campaign.ended_at == 0 && campaign.stage != Stage::preparing) {
-      auto advancing = advance(std::move(campaign));
-      const Duration wanted = co_await std::move(advancing);
+      const Duration wanted = co_await advance(std::move(campaign));
       pause = std::min(pause, wanted);
       continue;
     }
@@ -104,11 +99,9 @@ awaitable<Duration> CampaignRunner::do_round() {
     }
     if (is_over) {
       paces_.erase(campaign.id);
-      auto erasing = erase_campaign(&control_, std::move(campaign));
-      co_await std::move(erasing);
+      co_await erase_campaign(&control_, std::move(campaign));
     } else if (can_get_late_results(campaign)) {
-      auto counting = advance(std::move(campaign));
-      co_await std::move(counting);
+      co_await advance(std::move(campaign));
     }
   }
   co_return pause;
@@ -125,8 +118,7 @@ awaitable<Campaign> CampaignRunner::with_present_health(Campaign campaign) {
   if (now >= pace_of(campaign).health_until) {
     StageSurvey survey;
     while (survey.place < end_of_open(campaign)) {
-      auto counting = survey.count_batch(&control_, &campaign);
-      const bool is_counted = co_await std::move(counting);
+      const bool is_counted = co_await survey.count_batch(&control_, &campaign);
       if (!is_counted) co_return campaign;
     }
     Pace& pace = pace_of(campaign);  // A round may have erased it meanwhile.
@@ -148,13 +140,11 @@ awaitable<Duration> CampaignRunner::advance(Campaign campaign) {
   using Step = RolloutSteps::Result;
   Step step = Step::idle;
   if (was_open && campaign.rollout) {
-    auto stepping = pace->stages.step(&control_, &api_, &campaign);
-    step = co_await std::move(stepping);
+    step = co_await pace->stages.step(&control_, &api_, &campaign);
   }
   Duration rest = step == Step::idle || step == Step::failed ? busy_round : Duration{0};
   if (step >= Step::changed) co_return rest;
-  auto counting = count(&campaign, pace);
-  const bool is_counted = co_await std::move(counting);
+  const bool is_counted = co_await count(&campaign, pace);
   bool has_moved = false;
   if (has_missed_start(campaign, control_.wall())) {
     campaign.stage = Stage::aborted;
@@ -165,8 +155,7 @@ awaitable<Duration> CampaignRunner::advance(Campaign campaign) {
     if (std::exchange(pace->is_scanning, false)) rest = Duration{0};
   }
   if ((!is_counted && !has_moved) || is_stopped_) co_return rest;
-  auto writing = write_campaign(&control_, &campaign);
-  const bool is_written = co_await std::move(writing);
+  const bool is_written = co_await write_campaign(&control_, &campaign);
   if (is_written && was_open && campaign.ended_at != 0) {
     log(Severity::notice, "campaign_ended",
         {{"campaign", campaign.id}, {"aborted", campaign.stage == Stage::aborted}});
@@ -177,8 +166,7 @@ awaitable<Duration> CampaignRunner::advance(Campaign campaign) {
 
 awaitable<bool> CampaignRunner::count(Campaign* campaign, Pace* pace) {
   if (RequestClock::of_thread().now() < pace->count_at) co_return false;
-  auto counting = count_commands(&control_, campaign->command_id());
-  CommandCounts counts = co_await std::move(counting);
+  CommandCounts counts = co_await count_commands(&control_, campaign->command_id());
   const std::vector<std::uint64_t> before = campaign->counts;
   const bool is_complete = counts.gaps.lanes.none();
   if (is_complete) campaign->use_counts(std::move(counts.by_state));
@@ -215,20 +203,16 @@ awaitable<bool> CampaignRunner::send(Campaign* campaign, Pace* pace) {
     allowed = std::min(allowed, static_cast<std::size_t>(pace->credit));
   }
   if (allowed != 0 && picks_devices(*campaign)) {
-    auto choosing = pace->stages.filler().choose(&control_, campaign, allowed);
-    allowed = co_await std::move(choosing);
+    allowed = co_await pace->stages.filler().choose(&control_, campaign, allowed);
     pace->is_scanning = pace->stages.filler().is_scanning();
   }
   if (allowed != 0 && campaign->plan.abort_percent != 0) {
-    auto admitting = admit(campaign, &pace->ramp, allowed);
-    allowed = co_await std::move(admitting);
+    allowed = co_await admit(campaign, &pace->ramp, allowed);
   }
   if (allowed == 0) co_return false;
-  auto applying = apply(CommandBatch::Action::send, campaign, campaign->sent, allowed);
-  std::size_t sent = co_await std::move(applying);
+  std::size_t sent = co_await apply(CommandBatch::Action::send, campaign, campaign->sent, allowed);
   if (sent != 0 && campaign->rollout) {  // A device may have had its command already, and on hold.
-    auto releasing = apply(CommandBatch::Action::resume, campaign, campaign->sent, sent);
-    sent = co_await std::move(releasing);
+    sent = co_await apply(CommandBatch::Action::resume, campaign, campaign->sent, sent);
   }
   campaign->sent += sent;
   // After a failover, the counts can have this batch already.
@@ -240,9 +224,8 @@ awaitable<bool> CampaignRunner::send(Campaign* campaign, Pace* pace) {
 
 awaitable<bool> CampaignRunner::withdraw(Campaign* campaign) {
   if (is_withdrawn(*campaign)) co_return false;
-  auto applying =
-      apply(CommandBatch::Action::withdraw, campaign, campaign->withdrawn, campaign_batch_devices);
-  const std::size_t withdrawn = co_await std::move(applying);
+  const std::size_t withdrawn = co_await apply(CommandBatch::Action::withdraw, campaign,
+                                               campaign->withdrawn, campaign_batch_devices);
   campaign->withdrawn += withdrawn;
   co_return withdrawn != 0;
 }
@@ -250,23 +233,22 @@ awaitable<bool> CampaignRunner::withdraw(Campaign* campaign) {
 awaitable<std::size_t> CampaignRunner::admit(const Campaign* campaign, CampaignRamp* ramp,
                                              std::size_t count) {
   if (!ramp->can_admit()) co_return 0;
-  auto reading = read_campaign_devices(&control_, campaign->id, campaign->sent, count);
-  std::optional<std::vector<Bytes>> devices = co_await std::move(reading);
+  std::optional<std::vector<Bytes>> devices =
+      co_await read_campaign_devices(&control_, campaign->id, campaign->sent, count);
   if (!devices) co_return 0;
-  auto finding = find_online(&control_, std::move(*devices));
-  const std::optional<std::vector<bool>> is_online = co_await std::move(finding);
+  const std::optional<std::vector<bool>> is_online =
+      co_await find_online(&control_, std::move(*devices));
   co_return is_online ? ramp->admit(*is_online, RequestClock::of_thread().now()) : 0;
 }
 
 awaitable<std::size_t> CampaignRunner::apply(CommandBatch::Action action, const Campaign* campaign,
                                              std::uint64_t first, std::size_t count) {
-  auto reading = read_campaign_devices(&control_, campaign->id, first, count);
-  std::optional<std::vector<Bytes>> devices = co_await std::move(reading);
+  std::optional<std::vector<Bytes>> devices =
+      co_await read_campaign_devices(&control_, campaign->id, first, count);
   if (!devices || is_stopped_) co_return 0;
   CommandBatch batch{action, campaign->command_id(), campaign->plan.command, std::move(*devices),
                      campaign->sender};
-  auto applying = apply_batch(&control_, std::move(batch));
-  const std::optional<CommandOutcomes> outcomes = co_await std::move(applying);
+  const std::optional<CommandOutcomes> outcomes = co_await apply_batch(&control_, std::move(batch));
   const auto is_done = [action](const std::optional<CommandOutcome>& each) {
     return action == CommandBatch::Action::withdraw ? !each || each->state > CommandState::sent
                                                     : each.has_value();

@@ -78,8 +78,8 @@ void add_rollouts(ShardCore& core, std::vector<Campaign>& campaigns) {
 awaitable<std::optional<std::uint64_t>> change_campaign_record(Control* control,
                                                                RecordSet::Change change) {
   std::function<bool()> never = [] { return false; };
-  auto changing = commit_record(control, std::move(change), std::move(never));
-  const std::optional<RecordSet::Verdict> verdict = co_await std::move(changing);
+  const std::optional<RecordSet::Verdict> verdict =
+      co_await commit_record(control, std::move(change), std::move(never));
   const bool is_done = verdict && (verdict->outcome == RecordSet::Outcome::changed ||
                                    verdict->outcome == RecordSet::Outcome::missing);
   if (!is_done) co_return std::nullopt;
@@ -106,16 +106,16 @@ awaitable<std::optional<StoredCampaigns>> peek_campaigns(Control* control) {
 }
 
 awaitable<std::optional<Campaign>> read_campaign(Control* control, Bytes id) {
-  auto reading = read_record(control, campaign_kind, std::move(id));
-  const std::optional<RecordSet::Entry> entry = co_await std::move(reading);
+  const std::optional<RecordSet::Entry> entry =
+      co_await read_record(control, campaign_kind, std::move(id));
   std::optional<Campaign> campaign = entry ? decode_campaign(*entry) : std::nullopt;
   if (!campaign || campaign->version == 0) co_return campaign;
-  auto reading_sender = read_record(control, sender_kind, campaign->id);
-  const std::optional<RecordSet::Entry> sender = co_await std::move(reading_sender);
+  const std::optional<RecordSet::Entry> sender =
+      co_await read_record(control, sender_kind, campaign->id);
   if (!sender) co_return std::nullopt;
   campaign->sender = decode_campaign_sender(*sender);
-  auto reading_rollout = read_record(control, rollout_kind, campaign->id);
-  const std::optional<RecordSet::Entry> rollout = co_await std::move(reading_rollout);
+  const std::optional<RecordSet::Entry> rollout =
+      co_await read_record(control, rollout_kind, campaign->id);
   if (!rollout || !add_rollout(*rollout, *campaign)) co_return std::nullopt;
   co_return campaign;
 }
@@ -123,8 +123,8 @@ awaitable<std::optional<Campaign>> read_campaign(Control* control, Bytes id) {
 awaitable<bool> write_campaign(Control* control, Campaign* campaign) {
   RecordSet::Change change{campaign_kind, campaign->id, storage::encode_row(*campaign),
                            campaign->version};
-  auto changing = change_campaign_record(control, std::move(change));
-  const std::optional<std::uint64_t> version = co_await std::move(changing);
+  const std::optional<std::uint64_t> version =
+      co_await change_campaign_record(control, std::move(change));
   if (version) campaign->version = *version;
   co_return version.has_value();
 }
@@ -133,27 +133,25 @@ awaitable<bool> write_rollout(Control* control, Campaign* campaign) {
   if (!campaign->rollout) co_return false;
   RecordSet::Change change{rollout_kind, campaign->id, storage::encode_row(*campaign->rollout),
                            campaign->rollout_version};
-  auto changing = change_campaign_record(control, std::move(change));
-  const std::optional<std::uint64_t> version = co_await std::move(changing);
+  const std::optional<std::uint64_t> version =
+      co_await change_campaign_record(control, std::move(change));
   if (version) campaign->rollout_version = *version;
   co_return version.has_value();
 }
 
 awaitable<bool> start_campaign(Control* control, Campaign* campaign, std::vector<Bytes> devices) {
   campaign->devices = std::max<std::uint64_t>(campaign->devices, devices.size());
-  auto preparing = write_campaign(control, campaign);
-  const bool is_prepared = co_await std::move(preparing);
+  const bool is_prepared = co_await write_campaign(control, campaign);
   if (!is_prepared) co_return false;
   if (!campaign->sender.name.empty()) {
     RecordSet::Change change{sender_kind, campaign->id, storage::encode_row(campaign->sender),
                              std::nullopt};
-    auto changing = change_campaign_record(control, std::move(change));
-    const std::optional<std::uint64_t> version = co_await std::move(changing);
+    const std::optional<std::uint64_t> version =
+        co_await change_campaign_record(control, std::move(change));
     if (!version) co_return false;
   }
   if (campaign->rollout) {
-    auto writing = write_rollout(control, campaign);
-    const bool is_written = co_await std::move(writing);
+    const bool is_written = co_await write_rollout(control, campaign);
     if (!is_written) co_return false;
   }
   for (std::size_t place = 0; place < devices.size(); place += campaign_chunk_devices) {
@@ -163,14 +161,13 @@ awaitable<bool> start_campaign(Control* control, Campaign* campaign, std::vector
     chunk.ids.assign(ids.begin(), ids.end());
     RecordSet::Change change{chunk_kind, chunk_name(campaign->id, place),
                              storage::encode_row(chunk), std::nullopt};
-    auto changing = change_campaign_record(control, std::move(change));
-    const std::optional<std::uint64_t> version = co_await std::move(changing);
+    const std::optional<std::uint64_t> version =
+        co_await change_campaign_record(control, std::move(change));
     if (!version) co_return false;
   }
   campaign->devices = devices.size();
   campaign->stage = Campaign::Stage::running;
-  auto starting = write_campaign(control, campaign);
-  co_return co_await std::move(starting);
+  co_return co_await write_campaign(control, campaign);
 }
 
 awaitable<bool> erase_campaign(Control* control, Campaign campaign) {
@@ -181,8 +178,8 @@ awaitable<bool> erase_campaign(Control* control, Campaign campaign) {
   if (campaign.rollout) changes.push_back({rollout_kind, campaign.id, std::nullopt, std::nullopt});
   changes.push_back({campaign_kind, campaign.id, std::nullopt, campaign.version});
   for (RecordSet::Change& change : changes) {
-    auto erasing = change_campaign_record(control, std::move(change));
-    const std::optional<std::uint64_t> version = co_await std::move(erasing);
+    const std::optional<std::uint64_t> version =
+        co_await change_campaign_record(control, std::move(change));
     if (!version) co_return false;
   }
   co_return true;
@@ -191,8 +188,8 @@ awaitable<bool> erase_campaign(Control* control, Campaign campaign) {
 awaitable<std::optional<std::vector<Bytes>>> read_campaign_devices(Control* control, Bytes id,
                                                                    std::uint64_t first,
                                                                    std::size_t count) {
-  auto reading = read_record(control, chunk_kind, chunk_name(id, first));
-  const std::optional<RecordSet::Entry> entry = co_await std::move(reading);
+  const std::optional<RecordSet::Entry> entry =
+      co_await read_record(control, chunk_kind, chunk_name(id, first));
   DeviceChunk chunk;
   const auto skipped = static_cast<std::size_t>(first % campaign_chunk_devices);
   if (!entry || !storage::decode_row(entry->value, chunk) || skipped >= chunk.ids.size())
@@ -209,9 +206,8 @@ awaitable<bool> move_devices_up(Control* control, Campaign* campaign,
   const std::array ends{campaign->sent, campaign->sent + places.size() - 1, places.front()};
   for (const std::uint64_t place : ends) {
     if (chunks.contains(chunk_name(campaign->id, place))) continue;
-    auto reading = read_campaign_devices(
+    std::optional<std::vector<Bytes>> ids = co_await read_campaign_devices(
         control, campaign->id, place - place % campaign_chunk_devices, campaign_chunk_devices);
-    std::optional<std::vector<Bytes>> ids = co_await std::move(reading);
     if (!ids) co_return false;
     chunks[chunk_name(campaign->id, place)].ids = std::move(*ids);
   }
@@ -228,8 +224,8 @@ awaitable<bool> move_devices_up(Control* control, Campaign* campaign,
   changes.push_back(
       {campaign_kind, campaign->id, storage::encode_row(*campaign), campaign->version});
   std::function<bool()> never = [] { return false; };
-  auto changing = commit_records(control, std::move(changes), std::move(never));
-  const std::optional<RecordSet::Verdict> verdict = co_await std::move(changing);
+  const std::optional<RecordSet::Verdict> verdict =
+      co_await commit_records(control, std::move(changes), std::move(never));
   if (!verdict || verdict->outcome != RecordSet::Outcome::changed) co_return false;
   campaign->version = verdict->version;
   co_return true;

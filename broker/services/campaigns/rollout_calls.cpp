@@ -6,8 +6,8 @@
 #include "broker/calls/ask.hpp"
 #include "broker/services/campaigns/campaign_progress.hpp"
 #include "broker/services/campaigns/campaign_store.hpp"
-#include "broker/services/commands/queued_reason.hpp"
 #include "broker/services/campaigns/rollout_request.hpp"
+#include "broker/services/commands/queued_reason.hpp"
 
 namespace naru::broker {
 namespace {
@@ -59,8 +59,7 @@ Answer answer_judge_call(Control* control, Json call) {
       }
       return true;
     };
-    auto asking = ask<bool>(control, shard, std::move(question));
-    const bool is_read = co_await std::move(asking);
+    const bool is_read = co_await ask<bool>(control, shard, std::move(question));
     if (!is_read) co_return not_committed();
   }
   Json answer;
@@ -80,8 +79,8 @@ awaitable<std::optional<JudgedDevices>> judge_devices(Control* control, const Ca
             {"keeps_results", campaign->rollout && campaign->ended_at == 0}};
   if (purpose == Judging::candidates)
     call["version"] = firmware_of(campaign->plan).value_or(FirmwareImage{}).version;
-  auto calling = call_for_devices(control, devices, std::move(call), answer_judge_call);
-  const std::optional<Json> outcomes = co_await std::move(calling);
+  const std::optional<Json> outcomes =
+      co_await call_for_devices(control, devices, std::move(call), answer_judge_call);
   if (!outcomes) co_return std::nullopt;
   JudgedDevices judged;
   for (const Json& each : *outcomes) {
@@ -105,11 +104,11 @@ awaitable<std::optional<std::vector<Bytes>>> find_reached_devices(Control* contr
                                                                   Campaign campaign) {
   std::vector<Bytes> reached;
   for (std::uint64_t place = 0; place < campaign.devices;) {
-    auto reading = read_campaign_devices(control, campaign.id, place, campaign_chunk_devices);
-    const std::optional<std::vector<Bytes>> devices = co_await std::move(reading);
+    const std::optional<std::vector<Bytes>> devices =
+        co_await read_campaign_devices(control, campaign.id, place, campaign_chunk_devices);
     if (!devices) co_return std::nullopt;
-    auto judging = judge_devices(control, &campaign, place, *devices, Judging::health);
-    const std::optional<JudgedDevices> judged = co_await std::move(judging);
+    const std::optional<JudgedDevices> judged =
+        co_await judge_devices(control, &campaign, place, *devices, Judging::health);
     if (!judged) co_return std::nullopt;
     for (std::size_t i = 0; i < devices->size(); ++i, ++place) {
       if ((*judged)[i].has_acted) reached.push_back((*devices)[i]);
@@ -121,8 +120,8 @@ awaitable<std::optional<std::vector<Bytes>>> find_reached_devices(Control* contr
 awaitable<std::optional<std::vector<bool>>> find_online(Control* control,
                                                         std::vector<Bytes> devices) {
   const Campaign none;
-  auto judging = judge_devices(control, &none, 0, std::move(devices), Judging::health);
-  const std::optional<JudgedDevices> judged = co_await std::move(judging);
+  const std::optional<JudgedDevices> judged =
+      co_await judge_devices(control, &none, 0, std::move(devices), Judging::health);
   if (!judged) co_return std::nullopt;
   std::vector<bool> is_online;
   for (const JudgedDevice& each : *judged) is_online.push_back(each.is_online);

@@ -3,10 +3,10 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/services/commands/command_request.hpp"
 #include "broker/services/campaigns/campaign_progress.hpp"
 #include "broker/services/campaigns/campaign_store.hpp"
 #include "broker/services/campaigns/rollout_calls.hpp"
+#include "broker/services/commands/command_request.hpp"
 #include "broker/session/topics/device_topics.hpp"
 #include "storage/base/log.hpp"
 #include "storage/tables/schema.hpp"
@@ -20,8 +20,7 @@ using StepResult = RolloutSteps::Result;
 constexpr int resting_factor = 10;
 
 awaitable<StepResult> store_step(Control* control, Campaign* campaign) {
-  auto writing = write_rollout(control, campaign);
-  const bool is_written = co_await std::move(writing);
+  const bool is_written = co_await write_rollout(control, campaign);
   co_return is_written ? StepResult::changed : StepResult::failed;
 }
 
@@ -30,20 +29,17 @@ awaitable<StepResult> follow_pause(Control* control, Campaign* campaign, Rollout
   const std::uint64_t end = rollout->is_paused() ? end_of_sent(*campaign) : campaign->sent;
   if (rollout->followed < end) {
     const auto wanted = std::min<std::uint64_t>(campaign_send_devices, end - rollout->followed);
-    auto reading = read_campaign_devices(control, campaign->id, rollout->followed,
-                                         static_cast<std::size_t>(wanted));
-    std::optional<std::vector<Bytes>> devices = co_await std::move(reading);
+    std::optional<std::vector<Bytes>> devices = co_await read_campaign_devices(
+        control, campaign->id, rollout->followed, static_cast<std::size_t>(wanted));
     if (!devices) co_return StepResult::failed;
     using enum CommandBatch::Action;
     CommandBatch batch{rollout->is_paused() ? pause : resume, campaign->command_id(), {}, *devices};
-    auto applying = apply_batch(control, std::move(batch));
-    const std::optional<CommandOutcomes> outcomes = co_await std::move(applying);
+    const std::optional<CommandOutcomes> outcomes = co_await apply_batch(control, std::move(batch));
     if (!outcomes) co_return StepResult::failed;
     rollout->followed += devices->size();
   }
   if (rollout->followed >= end) rollout->followed = Rollout::all_followed;
-  auto storing = store_step(control, campaign);
-  co_return co_await std::move(storing);
+  co_return co_await store_step(control, campaign);
 }
 
 // Returns false if it must be repeated.
@@ -57,8 +53,7 @@ awaitable<bool> announce_halt(const Handler* api, const Campaign* campaign, cons
   const Json publish{
       {"topic", event_topic("rollouts", campaign->id)}, {"payload", dump(event)}, {"qos", 1}};
   HttpRequest request = make_request("POST", "/v1/publish", dump(publish));
-  Answer publishing = (*api)(std::move(request));
-  const HttpResponse response = co_await std::move(publishing);
+  const HttpResponse response = co_await (*api)(std::move(request));
   co_return response.status < 500;
 }
 
@@ -70,12 +65,11 @@ awaitable<bool> StageSurvey::count_batch(Control* control, const Campaign* campa
   if (counts.size() != rollout.open + 1 || place >= rollout.open_end())
     *this = {std::vector<StageCounts>(static_cast<std::size_t>(rollout.open + 1))};
   const auto wanted = std::min<std::uint64_t>(campaign_send_devices, rollout.open_end() - place);
-  auto reading =
-      read_campaign_devices(control, campaign->id, place, static_cast<std::size_t>(wanted));
-  std::optional<std::vector<Bytes>> devices = co_await std::move(reading);
+  std::optional<std::vector<Bytes>> devices = co_await read_campaign_devices(
+      control, campaign->id, place, static_cast<std::size_t>(wanted));
   if (!devices) co_return false;
-  auto judging = judge_devices(control, campaign, place, std::move(*devices), Judging::health);
-  const std::optional<JudgedDevices> judged = co_await std::move(judging);
+  const std::optional<JudgedDevices> judged =
+      co_await judge_devices(control, campaign, place, std::move(*devices), Judging::health);
   if (!judged) co_return false;
   for (const JudgedDevice& each : *judged) {
     const std::size_t stage = rollout.stage_of(place++);
@@ -93,29 +87,24 @@ awaitable<StepResult> RolloutSteps::step(Control* control, const Handler* api, C
   Rollout* const rollout = &*campaign->rollout;
   const bool is_running = campaign->stage == Campaign::Stage::running;
   if (is_running && rollout->followed != Rollout::all_followed) {
-    auto following = follow_pause(control, campaign, rollout);
-    co_return co_await std::move(following);
+    co_return co_await follow_pause(control, campaign, rollout);
   }
   if (is_running && !rollout->is_announced) {
-    auto announcing = announce_halt(api, campaign, rollout, control->wall());
-    rollout->is_announced = co_await std::move(announcing);
+    rollout->is_announced = co_await announce_halt(api, campaign, rollout, control->wall());
     if (!rollout->is_announced) co_return Result::failed;
-    auto storing = store_step(control, campaign);
-    co_return co_await std::move(storing);
+    co_return co_await store_step(control, campaign);
   }
   const bool decides = is_running && !rollout->is_paused();
   const Duration interval = scan_interval(rollout->open_end() * (decides ? 1 : resting_factor));
   if (counted_at_ && RequestClock::of_thread().now() < *counted_at_ + interval)
     co_return Result::idle;
-  auto counting = count(control, campaign);
-  co_return co_await std::move(counting);
+  co_return co_await count(control, campaign);
 }
 
 awaitable<StepResult> RolloutSteps::count(Control* control, Campaign* campaign) {
   if (!campaign->rollout) co_return Result::idle;
   Rollout& rollout = *campaign->rollout;
-  auto counting = survey_.count_batch(control, campaign);
-  const bool is_counted = co_await std::move(counting);
+  const bool is_counted = co_await survey_.count_batch(control, campaign);
   if (!is_counted) co_return Result::idle;
   if (survey_.place < rollout.open_end()) co_return Result::counting;
 
@@ -128,8 +117,7 @@ awaitable<StepResult> RolloutSteps::count(Control* control, Campaign* campaign) 
       rollout.waits_for_offline_devices() &&
       filler_.gives_up_stage(survey_.awake_at, control->wall())) {
     campaign->sent = rollout.stages[rollout.open].first;
-    auto writing = write_campaign(control, campaign);
-    const bool is_written = co_await std::move(writing);
+    const bool is_written = co_await write_campaign(control, campaign);
     co_return is_written ? Result::changed : Result::failed;
   }
   if (is_running) {
@@ -138,8 +126,7 @@ awaitable<StepResult> RolloutSteps::count(Control* control, Campaign* campaign) 
     rollout.decide(control->wall(), {campaign->sent, can_send, lifetime, survey_.survivors});
   }
   if (storage::encode_row(rollout) == before) co_return Result::idle;
-  auto storing = store_step(control, campaign);
-  const Result result = co_await std::move(storing);
+  const Result result = co_await store_step(control, campaign);
   if (result == Result::changed && rollout.is_paused() && !was_paused) {
     log(Severity::warning, "rollout_paused",
         {{"campaign", campaign->id}, {"reason", rollout.halt_reason}});

@@ -27,11 +27,11 @@ awaitable<std::size_t> StageFiller::choose(Control* control, Campaign* campaign,
   }
   // A failure ends the scan.
   const std::uint64_t first = std::max(std::exchange(place_, 0), campaign->sent);
-  auto reading = read_campaign_devices(control, campaign->id, first, campaign_chunk_devices);
-  const std::optional<std::vector<Bytes>> devices = co_await std::move(reading);
+  const std::optional<std::vector<Bytes>> devices =
+      co_await read_campaign_devices(control, campaign->id, first, campaign_chunk_devices);
   if (!devices) co_return 0;
-  auto judging = judge_devices(control, campaign, first, *devices, Judging::candidates);
-  const std::optional<JudgedDevices> judged = co_await std::move(judging);
+  const std::optional<JudgedDevices> judged =
+      co_await judge_devices(control, campaign, first, *devices, Judging::candidates);
   if (!judged) co_return 0;
 
   std::vector<std::uint64_t> chosen;
@@ -48,12 +48,10 @@ awaitable<std::size_t> StageFiller::choose(Control* control, Campaign* campaign,
     }
   }
   if (!held.devices.empty()) {
-    auto holding = apply_batch(control, std::move(held));
-    const std::optional<CommandOutcomes> outcomes = co_await std::move(holding);
+    const std::optional<CommandOutcomes> outcomes = co_await apply_batch(control, std::move(held));
     if (!outcomes) co_return 0;
   }
-  auto moving = move_devices_up(control, campaign, chosen);
-  const bool is_moved = co_await std::move(moving);
+  const bool is_moved = co_await move_devices_up(control, campaign, chosen);
   if (!is_moved) co_return 0;
   if (chosen.size() == wanted || first + devices->size() == campaign->devices) {
     end_scan(*campaign, chosen.size() == wanted);

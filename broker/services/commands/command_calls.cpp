@@ -4,11 +4,11 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/calls/ask.hpp"
-#include "broker/services/commands/command_request.hpp"
-#include "broker/services/devices/device_filter.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/mqtt/device_pattern.hpp"
+#include "broker/services/commands/command_request.hpp"
+#include "broker/services/devices/device_filter.hpp"
 #include "broker/session/context/device_names.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "storage/base/base64.hpp"
@@ -131,8 +131,7 @@ Answer answer_batch(Control* control, Json call) {
         change_commands(batch, core, request);
         return true;
       };
-      auto committing = control->commit(shard, std::move(change));
-      const bool is_committed = co_await std::move(committing);
+      const bool is_committed = co_await control->commit(shard, std::move(change));
       if (!is_committed) co_return not_committed();
     }
     Question<bool> read = [batch, outcomes, unknown](ShardCore& core) {
@@ -140,8 +139,7 @@ Answer answer_batch(Control* control, Json call) {
       if (unknown) add_unknown_places(batch, core, *unknown);
       return true;
     };
-    auto reading = ask<bool>(control, shard, std::move(read));
-    const bool is_read = co_await std::move(reading);
+    const bool is_read = co_await ask<bool>(control, shard, std::move(read));
     if (!is_read) co_return not_committed();
   }
   Json answer;
@@ -187,8 +185,8 @@ awaitable<std::optional<DeviceSelection>> select_devices(Control* control, Bytes
   const Json call{{"op", "select"}, {"pattern", pattern}, {"condition", condition}};
   DeviceSelection selection;
   for (std::size_t lane = 0; lane < cluster::lane_count; ++lane) {
-    auto calling = call_leader(control, lane, call, answer_command_call);
-    const std::optional<Json> answer = co_await std::move(calling);
+    const std::optional<Json> answer =
+        co_await call_leader(control, lane, call, answer_command_call);
     if (!answer) co_return std::nullopt;
     for (const Json& id : answer->at("ids")) selection.ids.push_back(id.get<Bytes>());
     if (!condition.empty())
@@ -214,8 +212,7 @@ awaitable<CommandCounts> count_commands(Control* control, Bytes id) {
 
 awaitable<std::optional<Json>> call_for_devices(Control* control, std::span<const Bytes> ids,
                                                 Json call, FleetHandler serve) {
-  auto calling = call_devices(control, ids, std::move(call), serve);
-  const LaneReplies replies = co_await std::move(calling);
+  const LaneReplies replies = co_await call_devices(control, ids, std::move(call), serve);
   if (replies.gaps.lanes.any()) co_return std::nullopt;
   Json outcomes = Json::array_t(ids.size());
   for (const LaneReplies::Part& part : replies.parts) {
@@ -233,8 +230,8 @@ awaitable<std::optional<CommandOutcomes>> apply_batch(Control* control, CommandB
             {"id", batch.id},
             {"request", batch.request}};
   if (!batch.sender.name.empty()) call["sender"] = encode_base64(storage::encode_row(batch.sender));
-  auto calling = call_for_devices(control, batch.devices, std::move(call), answer_batch);
-  const std::optional<Json> answers = co_await std::move(calling);
+  const std::optional<Json> answers =
+      co_await call_for_devices(control, batch.devices, std::move(call), answer_batch);
   if (!answers) co_return std::nullopt;
   CommandOutcomes outcomes;
   for (const Json& each : *answers) {
@@ -256,8 +253,7 @@ awaitable<std::optional<std::vector<Bytes>>> find_unknown_devices(Control* contr
   std::vector<Bytes> unknown;
   for (std::size_t first = 0; first < ids.size(); first += ids_per_call) {
     const auto some = std::span{ids}.subspan(first, std::min(ids_per_call, ids.size() - first));
-    auto calling = call_devices(control, some, call, answer_batch);
-    const LaneReplies replies = co_await std::move(calling);
+    const LaneReplies replies = co_await call_devices(control, some, call, answer_batch);
     if (replies.gaps.lanes.any()) co_return std::nullopt;
     for (const LaneReplies::Part& part : replies.parts) {
       const Json answer = part.json();

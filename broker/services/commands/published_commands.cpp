@@ -3,11 +3,11 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/services/commands/command_request.hpp"
-#include "broker/calls/control.hpp"
 #include "broker/auth/role.hpp"
+#include "broker/calls/control.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/net/http/reply.hpp"
+#include "broker/services/commands/command_request.hpp"
 #include "broker/session/topics/sender_topics.hpp"
 #include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"
@@ -153,11 +153,9 @@ awaitable<HttpResponse> PublishedCommands::post(HttpRequest request) {
   constexpr unsigned retry_moments = 25;
   for (int attempt = 1;; ++attempt) {
     if (is_stopped_) co_return not_committed();
-    Answer posting = api_(request);
-    HttpResponse response = co_await std::move(posting);
+    HttpResponse response = co_await api_(request);
     if (response.status < 500 || attempt == attempts_max) co_return response;
-    auto pausing = Patience::pause(retry_moments);
-    co_await std::move(pausing);
+    co_await Patience::pause(retry_moments);
   }
 }
 
@@ -175,8 +173,7 @@ awaitable<CommandAnswer> PublishedCommands::answer(
                             true};
   }
   if (*delay >= moment) {
-    auto pausing = Patience::pause(static_cast<unsigned>(*delay / moment));
-    co_await std::move(pausing);
+    co_await Patience::pause(static_cast<unsigned>(*delay / moment));
     // The client publishes it again, and without an id that would be a second command.
     if (published->qos != mqtt::Qos::at_most_once && published->open_connection.expired())
       co_return CommandAnswer{
@@ -195,11 +192,9 @@ awaitable<CommandAnswer> PublishedCommands::answer(
   Instant now = began;  // After the last pause.
   HttpResponse response;
   for (unsigned moments = 1;; moments = std::min(2 * moments, room_moments_max)) {
-    auto posting = post(*request);
-    response = co_await std::move(posting);
+    response = co_await post(*request);
     if (!published->waits_for_room || !is_refused_for_now(response)) break;
-    auto pausing = Patience::pause(moments);
-    co_await std::move(pausing);
+    co_await Patience::pause(moments);
     now = RequestClock::of_thread().now();
     if (published->open_connection.expired() || now >= expiry) break;
   }

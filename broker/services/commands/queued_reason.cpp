@@ -154,8 +154,7 @@ awaitable<Bytes> complete_queued_reason(Control* control, Bytes device, QueuedRe
   if (reason.topic_to_explain.empty()) co_return reason.text;
   Call call = Call{control, {}}.derive("GET", write_path({"v1", "clients", device}));
   set_parameter(call.request, "topic", reason.topic_to_explain);
-  Answer explaining = get_client(std::move(call));
-  const HttpResponse response = co_await std::move(explaining);
+  const HttpResponse response = co_await get_client(std::move(call));
   const std::optional<Json> client = parse_json(response.body);
   if (!client || !client->contains("delivery")) co_return Bytes{};
   const Json& delivery = client->at("delivery");

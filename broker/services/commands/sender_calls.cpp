@@ -6,9 +6,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/services/commands/command_request.hpp"
 #include "broker/calls/fleet_calls.hpp"
 #include "broker/calls/page_budget.hpp"
+#include "broker/services/commands/command_request.hpp"
 #include "broker/session/leader/command_holds.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "broker/shard/shard_core.hpp"
@@ -94,8 +94,8 @@ awaitable<std::optional<SentPage>> list_sent_commands(Control* control, SentQuer
   for (std::size_t lane = query.after.empty() ? 0 : cluster::lane_of(last_device);
        lane < cluster::lane_count; ++lane) {
     call["limit"] = query.limit - page.commands.size();
-    auto calling = call_leader(control, lane, call, answer_sender_call);
-    const std::optional<Json> answer = co_await std::move(calling);
+    const std::optional<Json> answer =
+        co_await call_leader(control, lane, call, answer_sender_call);
     if (!answer) co_return std::nullopt;
     for (const Json& each : answer->at("commands")) {
       page.next = each.at(0).get<Bytes>();

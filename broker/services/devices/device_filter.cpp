@@ -2,9 +2,9 @@
 #include "broker/services/devices/device_filter.hpp"
 
 #include "broker/calls/ask.hpp"
-#include "broker/services/devices/position_list.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/fleet/device/tag_change.hpp"
+#include "broker/services/devices/position_list.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/saved_text.hpp"
 
@@ -102,8 +102,7 @@ awaitable<std::optional<HttpResponse>> refuse_unknown_zones(Control* control, By
     return condition ? check_zone_references(condition->fields(), zones_of(core))
                      : condition.error().text;
   };
-  auto asking = ask<Bytes>(control, 0, std::move(question));
-  const Bytes fault = co_await std::move(asking);
+  const Bytes fault = co_await ask<Bytes>(control, 0, std::move(question));
   if (fault.empty()) co_return std::nullopt;
   co_return refuse(400, "where: " + fault);
 }

@@ -67,8 +67,7 @@ awaitable<std::optional<TagVerdict>> commit_tags(Control* control, TagBatch batc
         *verdict = change_lane_tags(core.lanes(), core.fleet(), batch, request);
         return true;
       };
-  auto committing = control->commit(shard, std::move(change));
-  const bool is_committed = co_await std::move(committing);
+  const bool is_committed = co_await control->commit(shard, std::move(change));
   if (!is_committed) co_return std::nullopt;
   co_return std::move(*verdict);
 }
@@ -85,9 +84,8 @@ awaitable<std::optional<TagVerdict>> apply_tag_sheet(Control* control, const Tag
       const SheetRows rows = rest.first(std::min(rest.size(), tag_batch_devices));
       rest = rest.subspan(rows.size());
       const std::size_t reserved = is_dry_run ? total.added - added_elsewhere : 0;
-      auto calling = call_leader(control, lane, tags_call(*sheet, rows, is_dry_run, reserved),
-                                 answer_tags_call);
-      const std::optional<Json> answer = co_await std::move(calling);
+      const std::optional<Json> answer = co_await call_leader(
+          control, lane, tags_call(*sheet, rows, is_dry_run, reserved), answer_tags_call);
       if (!answer) co_return std::nullopt;
       add_tag_verdict(*answer, rows, total);
     }
@@ -97,8 +95,7 @@ awaitable<std::optional<TagVerdict>> apply_tag_sheet(Control* control, const Tag
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine keeps its arguments.
 Answer answer_tags_call(Control* control, Json call) {
-  auto committing = commit_tags(control, batch_in_call(call));
-  const std::optional<TagVerdict> verdict = co_await std::move(committing);
+  const std::optional<TagVerdict> verdict = co_await commit_tags(control, batch_in_call(call));
   co_return verdict ? reply(tag_verdict_json(*verdict)) : not_committed();
 }
 

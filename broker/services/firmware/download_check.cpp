@@ -3,11 +3,11 @@
 // The lane call `ticket`, which turns the path of a download into a file of the catalogue.
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/fleet_calls.hpp"
 #include "broker/api/firmware/firmware_routes.hpp"
-#include "broker/services/firmware/firmware_catalogue.hpp"
-#include "broker/records/record_mirror.hpp"
+#include "broker/calls/fleet_calls.hpp"
 #include "broker/fleet/firmware/lane_firmware.hpp"
+#include "broker/records/record_mirror.hpp"
+#include "broker/services/firmware/firmware_catalogue.hpp"
 #include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
@@ -28,8 +28,7 @@ awaitable<Result<DownloadedFile>> find_download(Control* control, RecordMirror* 
   const std::optional<LaneId> lane = has_ticket ? lane_of_ticket(path[1]) : std::nullopt;
   if (!lane) co_return denied;
   const Json call{{"op", "ticket"}, {"ticket", path[1]}};
-  auto calling = call_leader(control, *lane, call, answer_ticket_call);
-  const std::optional<Json> answer = co_await std::move(calling);
+  const std::optional<Json> answer = co_await call_leader(control, *lane, call, answer_ticket_call);
   if (!answer || !mirror->records())
     co_return Error{Errc::unavailable, "the address cannot be checked now; try again"};
   if (!answer->contains("file")) co_return denied;

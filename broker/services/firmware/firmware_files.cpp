@@ -39,8 +39,7 @@ FirmwareFiles::~FirmwareFiles() {
 awaitable<Result<void>> FirmwareFiles::run(std::function<Result<void>()> work) {
   const auto result = std::make_shared<Result<void>>();
   auto working = do_work([result, work = std::move(work)] { *result = work(); });
-  auto running = boost::asio::co_spawn(thread_, std::move(working), boost::asio::use_awaitable);
-  co_await std::move(running);
+  co_await boost::asio::co_spawn(thread_, std::move(working), boost::asio::use_awaitable);
   co_return *result;
 }
 
@@ -61,8 +60,7 @@ awaitable<Result<FirmwareFile>> FirmwareFiles::receive(FirmwareFile file, HttpUp
   Result<void> result = co_await std::move(beginning);
   if (!result) co_return result.error();
   for (std::uint64_t left = file.size; result && left != 0;) {
-    auto reading = upload.read();
-    const std::optional<Bytes> piece = co_await std::move(reading);
+    const std::optional<Bytes> piece = co_await upload.read();
     if (!piece) {
       result = Error{Errc::invalid, "the upload has ended early, and nothing was stored"};
       break;

@@ -7,10 +7,10 @@
 #include <boost/asio/this_coro.hpp>
 #include <nlohmann/json.hpp>
 
-#include "broker/services/metrics/counters.hpp"
-#include "broker/services/metrics/scrape.hpp"
 #include "broker/api/sinks/sink_json.hpp"
 #include "broker/net/http/no_throw.hpp"
+#include "broker/services/metrics/counters.hpp"
+#include "broker/services/metrics/scrape.hpp"
 
 namespace naru::broker {
 namespace {
@@ -27,8 +27,7 @@ Json history_json(Json samples, WallMillis until) {
 }  // namespace
 
 awaitable<MetricHistory::Reading> MetricHistory::read() {
-  auto scraping = scrape_shards(&control_);
-  const Scrape shards = co_await std::move(scraping);
+  const Scrape shards = co_await scrape_shards(&control_);
   Reading total;
   total.connections = shards.node.connections;
   total.received = shards.counters.publishes_in;
@@ -37,8 +36,7 @@ awaitable<MetricHistory::Reading> MetricHistory::read() {
   if (is_stopped_) co_return total;
   const NodeFacts facts = control_.facts();
   total.commit_waits = facts.commits.waits;
-  auto asking_sinks = ask_sinks(&control_, facts.sinks);
-  const std::vector<SinkFacts> sinks = co_await std::move(asking_sinks);
+  const std::vector<SinkFacts> sinks = co_await ask_sinks(&control_, facts.sinks);
   for (const SinkFacts& sink : sinks) total.sink_lag += sink.lag.records;
   co_return total;
 }
@@ -69,8 +67,7 @@ awaitable<void> MetricHistory::run() {
     auto woken = co_await timer.async_wait(no_throw);
     static_cast<void>(woken);
     if (is_stopped_) break;
-    auto reading = read();
-    const Reading current = co_await std::move(reading);
+    const Reading current = co_await read();
     if (!is_stopped_) add(at, before, current);
     before = current;
   }

@@ -36,16 +36,14 @@ awaitable<HttpResponse> change_ca_record(Call call, BytesView kind, CaChange cha
   const Patience patience{call.request, ca_change_wait_s};
   std::shared_ptr<void> lock;
   if (!change.is_urgent) {
-    auto locking = call.mirror->lock(patience);
-    lock = co_await std::move(locking);
+    lock = co_await call.mirror->lock(patience);
     if (!lock) co_return refuse_change(RecordSet::Outcome::busy);
   }
   Json answer = Json::object();
   while (true) {
     auto reading = read_record(call.control, Bytes{kind}, change.name);
     const std::optional<RecordSet::Entry> entry = co_await std::move(reading);
-    auto refreshing = call.mirror->refresh();
-    const bool is_current = co_await std::move(refreshing);
+    const bool is_current = co_await call.mirror->refresh();
     if (!entry || !is_current) co_return not_committed();
     if (change.if_version.value_or(entry->version) != entry->version)
       co_return refuse(409, "nothing was saved, because someone has changed '" + change.name + "'");
@@ -53,8 +51,8 @@ awaitable<HttpResponse> change_ca_record(Call call, BytesView kind, CaChange cha
     if (entry->version != 0) write.value = entry->value;
     if (const auto edited = edit(write.value, answer); !edited) co_return refuse(edited.error());
     if (write.value.value_or("") == entry->value) break;
-    auto changing = commit_record(call.control, std::move(write), call.request.abandoned);
-    const std::optional<RecordSet::Verdict> verdict = co_await std::move(changing);
+    const std::optional<RecordSet::Verdict> verdict =
+        co_await commit_record(call.control, std::move(write), call.request.abandoned);
     if (!verdict) co_return not_committed();
     if (verdict->outcome == RecordSet::Outcome::changed) break;
     if (verdict->outcome == RecordSet::Outcome::full || patience.over()) {
@@ -62,12 +60,10 @@ awaitable<HttpResponse> change_ca_record(Call call, BytesView kind, CaChange cha
     }
   }
   lock.reset();  // A node that does not respond must not hold up the next change.
-  auto announcing = call.mirror->announce_change();
-  const std::vector<std::uint16_t> missing = co_await std::move(announcing);
+  const std::vector<std::uint16_t> missing = co_await call.mirror->announce_change();
   // The shards review their connections before they run this.
   Question<int> nothing = [](ShardCore&) { return 0; };
-  auto waiting = ask_all<int>(call.control, std::move(nothing));
-  co_await std::move(waiting);
+  co_await ask_all<int>(call.control, std::move(nothing));
   if (!missing.empty()) answer["missing"] = missing;
   co_return reply(answer, change.status);
 }

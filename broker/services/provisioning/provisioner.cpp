@@ -126,8 +126,7 @@ awaitable<ProvisioningResponse> Provisioner::answer(ProvisioningRequest request)
                             {"name", plan.name},
                             {"certificate", encode_certificate(plan.certificate)}};
     ++pending_;
-    auto calling = call_leader(dump(registration));
-    const HttpResponse response = co_await std::move(calling);
+    const HttpResponse response = co_await call_leader(dump(registration));
     --pending_;
     if (response.status != 200) {
       const Json refusal = parse_json(response.body).value_or(Json::object());

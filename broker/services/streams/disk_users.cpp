@@ -117,8 +117,7 @@ void DiskUsers::keep_largest() {
 awaitable<DiskUsers> find_disk_users(Control* control, bool asks_others) {
   const auto survey = std::make_shared<DiskSurvey>();
   LaneScanner visit = [survey](const LaneState& lane) { return survey_lane(lane, *survey); };
-  auto visiting = visit_led_lanes(control, std::move(visit));
-  co_await std::move(visiting);
+  co_await visit_led_lanes(control, std::move(visit));
   // The queue of a bridge is its upload, so the status must not advise deleting it.
   if (!survey->sessions.largest.empty()) {
     for (const NodeFacts::Bridge& bridge : control->facts().bridges) {
@@ -129,8 +128,7 @@ awaitable<DiskUsers> find_disk_users(Control* control, bool asks_others) {
   }
   DiskUsers users = users_in(*survey);
   if (asks_others) {
-    auto asking = ask_others(control, make_request("GET", "/v1/store"));
-    const OtherNodes others = co_await std::move(asking);
+    const OtherNodes others = co_await ask_others(control, make_request("GET", "/v1/store"));
     for (const OtherNodes::Told& node : others.told) add_users_of_node(users, node.body);
   }
   users.keep_largest();

@@ -9,8 +9,8 @@ namespace naru::broker {
 
 awaitable<std::uint64_t> ask_stream_bytes(Control* control, Bytes stream, LaneSet lanes) {
   Json request{{"op", "bytes"}, {"stream", std::move(stream)}};
-  auto calling = call_fleet(control, lanes, std::move(request), answer_bytes_call);
-  const LaneReplies replies = co_await std::move(calling);
+  const LaneReplies replies =
+      co_await call_fleet(control, lanes, std::move(request), answer_bytes_call);
   std::uint64_t bytes = 0;
   for (const Json& part : replies.bodies()) bytes += part.get<std::uint64_t>();
   co_return bytes;

@@ -3,8 +3,8 @@
 
 #include <algorithm>
 
-#include "broker/services/tokens/api_token.hpp"
 #include "broker/calls/control.hpp"
+#include "broker/services/tokens/api_token.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "broker/shard/shard_core.hpp"
 
@@ -41,8 +41,7 @@ awaitable<void> LimitedTokenFeed::publish(std::uint64_t version, StoreMillis ask
     std::function<void(ShardCore&)> use = [newest = newest_](ShardCore& core) {
       core.lanes().commands().senders().use_tokens(newest);
     };
-    auto running = control_.run(shard, std::move(use));
-    co_await std::move(running);
+    co_await control_.run(shard, std::move(use));
   }
   published_ = tokens;
 }

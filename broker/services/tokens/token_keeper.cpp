@@ -1,10 +1,10 @@
 // broker/services/tokens/token_keeper.cpp
 #include "broker/services/tokens/token_keeper.hpp"
 
-#include "broker/services/tokens/api_token.hpp"
-#include "broker/services/tokens/logout_record.hpp"
 #include "broker/calls/control.hpp"
 #include "broker/records/record_calls.hpp"
+#include "broker/services/tokens/api_token.hpp"
+#include "broker/services/tokens/logout_record.hpp"
 
 namespace naru::broker {
 namespace {
@@ -46,12 +46,8 @@ awaitable<void> TokenKeeper::run() {
   const WallMillis wall = control_.wall();
   const WallMillis now = std::min(std::exchange(last_wall_, wall), wall);
   if (control_.home_elsewhere(RecordSet::key) != 0) co_return;
-  auto tokens =
-      delete_overdue(&control_, mirror_.records().get(), token_kind, is_token_overdue, now);
-  co_await std::move(tokens);
-  auto logouts =
-      delete_overdue(&control_, mirror_.records().get(), logout_kind, is_logout_overdue, now);
-  co_await std::move(logouts);
+  co_await delete_overdue(&control_, mirror_.records().get(), token_kind, is_token_overdue, now);
+  co_await delete_overdue(&control_, mirror_.records().get(), logout_kind, is_logout_overdue, now);
 }
 
 }  // namespace naru::broker

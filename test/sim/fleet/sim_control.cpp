@@ -50,8 +50,7 @@ void SimControl::run_campaigns() {
 
 awaitable<void> SimControl::do_campaign_round() {
   campaigns_.publish_through(handler());
-  auto running = campaigns_.do_round();
-  const Duration pause = co_await std::move(running);
+  const Duration pause = co_await campaigns_.do_round();
   campaign_round_at_ = now() + std::min<Duration>(pause, Seconds{1});
 }
 
@@ -126,8 +125,7 @@ awaitable<bool> SimControl::commit(std::uint16_t shard,
 }
 
 awaitable<void> SimControl::read(std::function<void(const storage::KvStore&)> f) {
-  auto queueing = sleep(latency());
-  co_await std::move(queueing);
+  co_await sleep(latency());
   f(node().reader());
 }
 
@@ -205,8 +203,7 @@ std::vector<broker::MemberFacts> SimControl::members() const {
 
 awaitable<std::optional<HttpResponse>> SimControl::pass_on(std::uint16_t member,
                                                            HttpRequest request) {
-  auto sending = sleep(latency());
-  co_await std::move(sending);
+  co_await sleep(latency());
   const auto is_linked = [this, member] {
     return node().shard(0).settings().cluster.reaches(member);
   };
@@ -223,8 +220,7 @@ awaitable<std::optional<HttpResponse>> SimControl::pass_on(std::uint16_t member,
     *answer = {true, std::move(response)};
   });
   while (!answer->is_over && is_linked() && !request.abandoned()) {
-    auto waiting = sleep(latency());
-    co_await std::move(waiting);
+    co_await sleep(latency());
   }
   if (!answer->response || !is_linked()) co_return std::nullopt;
   HttpResponse& full = *answer->response;  // Only these fields travel between nodes.

@@ -50,8 +50,8 @@ class SimRetentionHost final : public broker::RetentionHost {
   // NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
   broker::awaitable<void> ask(Bytes stream, broker::LaneSet lanes,
                               std::function<void(std::uint64_t)> then) {
-    auto asking = broker::ask_stream_bytes(&server_.api(), std::move(stream), lanes);
-    const std::uint64_t bytes = co_await std::move(asking);
+    const std::uint64_t bytes =
+        co_await broker::ask_stream_bytes(&server_.api(), std::move(stream), lanes);
     --questions_;
     answered_at_ = now();
     then(bytes);
