@@ -4,7 +4,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/services/audit/audit_log.hpp"
 #include "broker/api/call/request_caller.hpp"
 #include "broker/api/change_scope.hpp"
 #include "broker/api/clients/client_routes.hpp"
@@ -14,6 +13,7 @@
 #include "broker/api/own_ids.hpp"
 #include "broker/api/time_limit.hpp"
 #include "broker/net/http/query_warning.hpp"
+#include "broker/services/audit/audit_log.hpp"
 
 namespace naru::broker {
 
@@ -168,11 +168,9 @@ Answer run_route(Call call, const RouteRow* route) {
 
 Answer call_api(Call call) { return dispatch(std::move(call), nullptr); }
 
-Handler make_api(Control& control, ApiParts parts) {
-  return [control = &control, parts](HttpRequest request) {
-    return dispatch(Call{control, std::move(request), parts.mirror, parts.campaigns, parts.history,
-                         parts.connect, parts.registry, parts.firmware},
-                    parts.audit);
+Handler make_api(Control& control, RecordMirror* mirror, const ServiceSet& services) {
+  return [control = &control, mirror, services = &services](HttpRequest request) {
+    return dispatch(Call{control, std::move(request), mirror, services}, services->audit);
   };
 }
 

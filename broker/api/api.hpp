@@ -5,24 +5,15 @@
 // Edge. Lives on shard 0. Control must outlive the handler.
 #pragma once
 
-#include "broker/calls/control.hpp"
 #include "broker/api/route_table.hpp"
+#include "broker/calls/control.hpp"
 #include "broker/net/http/http_message.hpp"
+#include "broker/services/set/service_set.hpp"
 
 namespace naru::broker {
 
-class AuditLog;
-
-struct ApiParts {
-  RecordMirror* mirror = nullptr;  // The routes of tokens and definitions need it.
-  AuditLog* audit = nullptr;
-  CampaignRunner* campaigns = nullptr;
-  const MetricHistory* history = nullptr;
-  const LocalConnect* connect = nullptr;
-  const DeviceRegistry* registry = nullptr;
-  FirmwareFiles* firmware = nullptr;
-};
-Handler make_api(Control& control, ApiParts parts = {});
+// The routes of tokens and definitions need the mirror. The arguments must outlive every request.
+Handler make_api(Control& control, RecordMirror* mirror, const ServiceSet& services);
 BodyKind body_kind_of(const HttpRequest& request);  // An HttpServer::BodyTest.
 
 // Answers a request that a route makes itself, on whichever node has the answer.

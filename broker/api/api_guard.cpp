@@ -1,8 +1,8 @@
 // broker/api/api_guard.cpp
 #include "broker/api/api_guard.hpp"
 
-#include "broker/services/audit/audit_log.hpp"
 #include "broker/calls/control.hpp"
+#include "broker/services/audit/audit_log.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {

@@ -6,8 +6,8 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/api_schemas.hpp"
-#include "broker/calls/control.hpp"
 #include "broker/api/route_table.hpp"
+#include "broker/calls/control.hpp"
 #include "broker/text/ascii_case.hpp"
 
 namespace naru::broker {

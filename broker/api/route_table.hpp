@@ -8,8 +8,8 @@
 
 #include <span>
 
-#include "broker/calls/lane_calls.hpp"
 #include "broker/auth/role.hpp"
+#include "broker/calls/lane_calls.hpp"
 
 namespace naru::broker {
 

@@ -6,9 +6,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/services/commands/command_request.hpp"
 #include "broker/calls/query_times.hpp"
 #include "broker/fleet/device/state_condition.hpp"
+#include "broker/services/commands/command_request.hpp"
 
 namespace naru::broker {
 

@@ -8,7 +8,6 @@
 
 #include <CLI/CLI.hpp>
 
-#include "broker/services/metrics/metrics.hpp"
 #include "broker/app/access/listener_check.hpp"
 #include "broker/app/reload/config_check.hpp"
 #include "broker/app/reload/migration_notices.hpp"
@@ -19,6 +18,7 @@
 #include "broker/config/config_notices.hpp"
 #include "broker/config/embedded_configuration.hpp"
 #include "broker/config/path_notice.hpp"
+#include "broker/services/metrics/metrics.hpp"
 #include "storage/base/build_name.hpp"
 #include "storage/base/limits.hpp"
 #include "storage/base/log.hpp"

@@ -1,6 +1,8 @@
 // broker/calls/call.cpp
 #include "broker/calls/call.hpp"
 
+#include <nlohmann/json.hpp>
+
 #include "broker/text/percent.hpp"
 
 namespace naru::broker {
@@ -17,7 +19,12 @@ HttpRequest make_request(Bytes method, Bytes target, Bytes body, std::uint64_t s
 Call Call::derive(Bytes method, Bytes target, Bytes body) const {
   HttpRequest own = make_request(std::move(method), std::move(target), std::move(body));
   own.abandoned = request.abandoned;
-  return {control, std::move(own), mirror, campaigns, history, connect, registry, firmware};
+  return {control, std::move(own), mirror, services};
+}
+
+Bytes reason_of(const HttpResponse& refusal) {
+  const Json body = parse_json(refusal.body).value_or(Json{});
+  return body.is_object() ? body.value("error", "") : "";
 }
 
 // Of a repeated parameter the last value counts.

@@ -1,37 +1,40 @@
 // broker/calls/call.hpp
 //
-// Call holds an API request and the parts of the node that its route handler uses.
+// Call holds a request, from a client or from a node, and the parts of this node that serve it.
 //
 // Used on shard 0. The parts outlive every call.
 #pragma once
+
+#include <expected>
 
 #include "broker/net/http/reply.hpp"
 
 namespace naru::broker {
 
-class CampaignRunner;
 class Control;
-class DeviceRegistry;
-class FirmwareFiles;
-class MetricHistory;
 class RecordMirror;
-
-// Returns a socket to this broker for a local MQTT client with this id and user name, or -1.
-using LocalConnect = std::function<int(const Bytes& client_id, const Bytes& user)>;
+struct ServiceSet;
 
 struct Call {
   Control* control = nullptr;
-  HttpRequest request;
+  HttpRequest request{};
   RecordMirror* mirror = nullptr;
-  CampaignRunner* campaigns = nullptr;
-  const MetricHistory* history = nullptr;
-  const LocalConnect* connect = nullptr;
-  const DeviceRegistry* registry = nullptr;  // Null without a device CA.
-  FirmwareFiles* firmware = nullptr;         // Null without firmware_url.
+  const ServiceSet* services = nullptr;  // Null unless the call has come through a route.
 
   // Returns a request of the broker itself, which is abandoned together with this one.
   Call derive(Bytes method, Bytes target, Bytes body = {}) const;
 };
+
+// Returns the Call of work that no request has asked for.
+inline Call own_call(Control* control, RecordMirror* mirror = nullptr) {
+  return {.control = control, .mirror = mirror};
+}
+
+// A value, or the refusal that a client would get in its place.
+template <class Value>
+using Served = std::expected<Value, HttpResponse>;
+// Returns the sentence of a refusal.
+Bytes reason_of(const HttpResponse& refusal);
 
 using Answer = awaitable<HttpResponse>;
 using Serve = std::function<Answer(Call)>;

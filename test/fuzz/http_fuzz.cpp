@@ -7,13 +7,13 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "broker/services/tokens/api_token.hpp"
-#include "broker/services/commands/command_request.hpp"
-#include "broker/services/campaigns/campaign.hpp"
 #include "broker/api/streams/stream_cursor.hpp"
 #include "broker/api/topics/publish_request.hpp"
 #include "broker/net/http/query_warning.hpp"
 #include "broker/net/http/target.hpp"
+#include "broker/services/campaigns/campaign.hpp"
+#include "broker/services/commands/command_request.hpp"
+#include "broker/services/tokens/api_token.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/byte_writer.hpp"
 #include "storage/base/check.hpp"

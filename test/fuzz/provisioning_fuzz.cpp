@@ -6,8 +6,8 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "broker/services/provisioning/provisioning_messages.hpp"
 #include "broker/auth/device_authority.hpp"
+#include "broker/services/provisioning/provisioning_messages.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/check.hpp"
 

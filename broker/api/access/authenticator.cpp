@@ -3,8 +3,8 @@
 
 #include <strings.h>
 
-#include "broker/services/tokens/logout_record.hpp"
 #include "broker/net/aws/sigv4.hpp"
+#include "broker/services/tokens/logout_record.hpp"
 #include "broker/text/digest.hpp"
 #include "broker/text/percent.hpp"
 #include "storage/base/options.hpp"

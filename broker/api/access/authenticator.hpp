@@ -6,10 +6,10 @@
 // tokens in the record set, and by a cache of 2,048 JWTs.
 #pragma once
 
-#include "broker/services/tokens/api_token.hpp"
-#include "broker/records/record_mirror.hpp"
 #include "broker/auth/token_check.hpp"
 #include "broker/net/http/http_message.hpp"
+#include "broker/records/record_mirror.hpp"
+#include "broker/services/tokens/api_token.hpp"
 #include "storage/base/recent_map.hpp"
 
 namespace naru::broker {

@@ -9,6 +9,7 @@
 #include "broker/records/record_calls.hpp"
 #include "broker/records/record_mirror.hpp"
 #include "broker/services/campaigns/campaign_runner.hpp"
+#include "broker/services/set/service_set.hpp"
 #include "broker/services/tokens/api_token.hpp"
 #include "broker/services/tokens/limited_token_feed.hpp"
 #include "broker/services/tokens/logout_record.hpp"
@@ -44,7 +45,7 @@ Answer change_token(Call call, RecordSet::Change change, Json answer, unsigned s
 // revocation stops when its lease ends. The others have begun to cancel the commands.
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
 awaitable<void> await_limited_end(Call call, SenderFilter sender, bool has_missed_nodes) {
-  call.campaigns->wake();
+  call.services->campaigns->wake();
   for (const Patience patience{call.request, LimitedTokenFeed::lease_seconds}; !patience.over();) {
     if (!has_missed_nodes) {
       const SentCounts counts = co_await count_sent_commands(call.control, sender, false);

@@ -12,6 +12,7 @@
 #include "broker/net/http/json_fields.hpp"
 #include "broker/records/record_calls.hpp"
 #include "broker/services/provisioning/ca_records.hpp"
+#include "broker/services/set/service_set.hpp"
 #include "broker/session/command/command_grant.hpp"
 #include "broker/session/context/device_names.hpp"
 #include "broker/shard/shard_core.hpp"
@@ -125,20 +126,20 @@ Answer list_certificates(Call call) {
   const auto within = number_parameter(query, "expires_within_s", {0, ca_seconds_max, 0});
   if (!within) co_return refuse(within.error());
   Json body{{"ca", nullptr}, {"certificates", Json::array()}, {"next", nullptr}};
-  if (call.registry == nullptr) co_return reply(body);
-  if (!call.registry->is_loaded()) {
+  if (call.services->registry == nullptr) co_return reply(body);
+  if (!call.services->registry->is_loaded()) {
     co_return refuse(503, "this node has not read the device registry yet; try again");
   }
   const WallMillis now = call.control->wall();
   CertificateQuery wanted{text_parameter(query, "name"), std::nullopt,
                           text_parameter(query, "after"), static_cast<std::size_t>(*limit)};
   if (query.contains("expires_within_s")) wanted.expires_by = now + *within * 1000;
-  std::vector<ListedCertificate> page = call.registry->list(wanted);
+  std::vector<ListedCertificate> page = call.services->registry->list(wanted);
   if (page.size() > wanted.limit) {
     page.pop_back();
     body["next"] = page.back().position;
   }
-  body["ca"] = call.registry->authority_name();
+  body["ca"] = call.services->registry->authority_name();
   for (const ListedCertificate& each : page)
     body["certificates"].push_back(listed_certificate(each, now));
   co_return reply(body);
@@ -146,7 +147,7 @@ Answer list_certificates(Call call) {
 
 // POST /v1/ca/identities/NAME/certificates
 Answer issue_certificate(Call call) {
-  if (call.registry == nullptr) return refuse_without_ca();
+  if (call.services->registry == nullptr) return refuse_without_ca();
   JsonFields fields{call.request.body, "csr certificate template claim expires_s", "{}"};
   const IssueRequest wanted{fields.text("csr"), fields.text("certificate"), fields.text("template"),
                             fields.number("expires_s", 1, ca_seconds_max),
@@ -155,7 +156,7 @@ Answer issue_certificate(Call call) {
                  "a certificate to import cannot have csr or expires_s");
   if (const auto& error = fields.error()) return answer_at_once(refuse(*error));
   const Bytes name = call.request.path[3];
-  IdentityEdit edit = [registry = call.registry, control = call.control, name, wanted](
+  IdentityEdit edit = [registry = call.services->registry, control = call.control, name, wanted](
                           std::optional<DeviceIdentity>& identity, Json& answer) -> Result<void> {
     const WallMillis now = control->wall();
     const auto opened = open_identity(identity, wanted.is_claim, wanted.template_name);
@@ -176,7 +177,7 @@ Answer issue_certificate(Call call) {
 
 // DELETE /v1/ca/identities/NAME/certificates[/ID]
 Answer revoke_certificates(Call call) {
-  if (call.registry == nullptr) return refuse_without_ca();
+  if (call.services->registry == nullptr) return refuse_without_ca();
   const Bytes name = call.request.path[3];
   const Bytes id = call.request.path.size() > 5 ? normalized_id(call.request.path[5]) : "";
   IdentityEdit edit = [now = call.control->wall(), name, id](
@@ -194,7 +195,7 @@ Answer revoke_certificates(Call call) {
 
 // POST /v1/ca/identities/NAME/token
 Answer create_enrollment_token(Call call) {
-  if (call.registry == nullptr) return refuse_without_ca();
+  if (call.services->registry == nullptr) return refuse_without_ca();
   JsonFields fields{call.request.body, "template expires_s", "{}"};
   const std::optional<Bytes> template_name = fields.text("template");
   const auto seconds =
@@ -215,7 +216,7 @@ Answer create_enrollment_token(Call call) {
 
 // DELETE /v1/ca/identities/NAME
 Answer remove_identity(Call call) {
-  if (call.registry == nullptr) return refuse_without_ca();
+  if (call.services->registry == nullptr) return refuse_without_ca();
   const Bytes name = call.request.path[3];
   IdentityEdit edit = [name](std::optional<DeviceIdentity>& identity,
                              Json& answer) -> Result<void> {
@@ -241,7 +242,7 @@ Answer list_templates(Call call) {
 
 // PUT /v1/ca/templates/NAME
 Answer put_template(Call call) {
-  if (call.registry == nullptr) return refuse_without_ca();
+  if (call.services->registry == nullptr) return refuse_without_ca();
   const Bytes name = call.request.path[3];
   const auto if_version = parse_if_version(call.request.query);
   if (!if_version) return answer_at_once(refuse(if_version.error()));
@@ -264,10 +265,10 @@ Answer put_template(Call call) {
 
 // DELETE /v1/ca/templates/NAME
 Answer delete_template(Call call) {
-  if (call.registry == nullptr) return refuse_without_ca();
+  if (call.services->registry == nullptr) return refuse_without_ca();
   const Bytes name = call.request.path[3];
-  RecordEdit edit = [registry = call.registry, name](std::optional<Bytes>& value,
-                                                     Json& answer) -> Result<void> {
+  RecordEdit edit = [registry = call.services->registry, name](std::optional<Bytes>& value,
+                                                               Json& answer) -> Result<void> {
     if (!value) return Error{Errc::not_found, "there is no template '" + name.substr(0, 80) + "'"};
     if (const std::size_t users = registry->count_users(name); users != 0) {
       return Error{Errc::busy, "the template is in use by " + std::to_string(users) +
@@ -282,7 +283,7 @@ Answer delete_template(Call call) {
 
 // POST /v1/internal/ca/enroll: registers a certificate that a node has signed for its client.
 Answer enroll_device(Call call) {
-  if (call.registry == nullptr)
+  if (call.services->registry == nullptr)
     co_return refuse(503, "the node with the device registry has no device_ca");
   JsonFields fields{call.request.body, "credential name certificate", {}};
   const Bytes credential = fields.text("credential").value_or("");
@@ -301,7 +302,8 @@ Answer enroll_device(Call call) {
   };
   const bool is_reserved = co_await ask<bool>(call.control, 0, std::move(question));
   const bool is_known = device.status == 200 || call.control->has_user(name) || is_reserved;
-  IdentityEdit edit = [registry = call.registry, credential, name, certificate = *certificate,
+  IdentityEdit edit = [registry = call.services->registry, credential, name,
+                       certificate = *certificate,
                        is_known](std::optional<DeviceIdentity>& identity, Json& /*answer*/) {
     DeviceCredential requester = registry->find(credential);
     // The credential may have been registered for another name since the request was checked.

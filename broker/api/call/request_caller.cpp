@@ -1,9 +1,9 @@
 // broker/api/call/request_caller.cpp
 #include "broker/api/call/request_caller.hpp"
 
+#include "broker/auth/role.hpp"
 #include "broker/calls/call.hpp"
 #include "broker/services/commands/command_request.hpp"
-#include "broker/auth/role.hpp"
 #include "broker/text/take_until.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/tables/schema.hpp"

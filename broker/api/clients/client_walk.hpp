@@ -14,8 +14,8 @@
 #include <functional>
 #include <optional>
 
-#include "broker/calls/ask.hpp"
 #include "broker/api/clients/client_facts.hpp"
+#include "broker/calls/ask.hpp"
 
 namespace naru::broker {
 

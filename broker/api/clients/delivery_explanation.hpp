@@ -5,8 +5,8 @@
 // A coroutine on shard 0.
 #pragma once
 
-#include "broker/calls/call.hpp"
 #include "broker/api/clients/client_facts.hpp"
+#include "broker/calls/call.hpp"
 
 namespace naru::broker {
 

@@ -4,9 +4,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/clients/client_routes.hpp"
 #include "broker/calls/control.hpp"
 #include "broker/calls/page_budget.hpp"
-#include "broker/api/clients/client_routes.hpp"
 
 namespace naru::broker {
 

@@ -9,9 +9,9 @@
 #include <boost/asio/use_awaitable.hpp>
 #include <nlohmann/json.hpp>
 
+#include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/calls/ask.hpp"
 #include "broker/calls/replication_facts.hpp"
-#include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/records/record_mirror.hpp"
 #include "broker/shard/shard_core.hpp"
 

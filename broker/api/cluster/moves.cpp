@@ -6,12 +6,12 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/calls/all_nodes.hpp"
 #include "broker/calls/control.hpp"
 #include "broker/calls/disconnect_pace.hpp"
 #include "broker/calls/drain_facts.hpp"
 #include "broker/calls/replication_facts.hpp"
-#include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/services/metrics/scrape.hpp"
 #include "broker/text/json/exact_json.hpp"
 #include "cluster/lanes/lane_id.hpp"

@@ -7,10 +7,10 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/calls/control.hpp"
 #include "broker/calls/drain_facts.hpp"
 #include "broker/calls/replication_facts.hpp"
-#include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/config/alert_catalog.hpp"
 #include "cluster/lanes/lane_id.hpp"
 

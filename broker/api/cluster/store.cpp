@@ -2,8 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/control.hpp"
 #include "broker/api/cluster/cluster_routes.hpp"
+#include "broker/calls/control.hpp"
 #include "broker/services/streams/disk_users.hpp"
 #include "storage/base/log.hpp"
 

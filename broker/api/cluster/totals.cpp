@@ -6,8 +6,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/lane_calls.hpp"
 #include "broker/api/cluster/cluster_routes.hpp"
+#include "broker/calls/lane_calls.hpp"
 #include "broker/net/http/json_text.hpp"
 
 namespace naru::broker {

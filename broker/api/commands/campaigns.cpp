@@ -19,6 +19,7 @@
 #include "broker/services/commands/command_request.hpp"
 #include "broker/services/commands/queued_reason.hpp"
 #include "broker/services/devices/device_filter.hpp"
+#include "broker/services/set/service_set.hpp"
 #include "broker/session/leader/command_quota.hpp"
 #include "broker/session/leader/record_set.hpp"
 #include "broker/shard/shard_core.hpp"
@@ -44,7 +45,7 @@ Answer answer_with_totals(const Call* call, Campaign campaign) {
     counts = co_await count_commands(control, campaign.command_id());
     if (counts.gaps.lanes.none()) campaign.use_counts(std::move(counts.by_state));
   }
-  campaign = co_await call->campaigns->with_present_health(std::move(campaign));
+  campaign = co_await call->services->campaigns->with_present_health(std::move(campaign));
   Json body = campaign_json(campaign, control->wall());
   counts.gaps.add_to(body);
   co_return reply(body);
@@ -112,7 +113,8 @@ awaitable<std::optional<std::vector<Bytes>>> devices_of_request(const Call* call
                                                                 Json* slips) {
   const CampaignPlan& plan = request->plan;
   if (plan.pattern.empty()) co_return request->devices;
-  std::optional<std::vector<Bytes>> kept = call->campaigns->selections().find(request->selection);
+  std::optional<std::vector<Bytes>> kept =
+      call->services->campaigns->selections().find(request->selection);
   if (kept) co_return kept;
   std::optional<DeviceSelection> selection =
       co_await select_devices(call->control, plan.pattern, plan.where, campaign_devices_max);
@@ -149,7 +151,7 @@ HttpResponse reply_to_dry_run(const Call& call, Campaign campaign,
     further["preview"].push_back(devices[i * devices.size() / shown]);
   if (!campaign.plan.pattern.empty()) {
     const Bytes digest = selection_digest(campaign.plan, devices);
-    call.campaigns->selections().keep(digest, devices, SystemClock{}.now());
+    call.services->campaigns->selections().keep(digest, devices, SystemClock{}.now());
     further["selection"] = digest;
   }
   return reply_with_new(campaign, further, 200);
@@ -234,7 +236,7 @@ Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices, 
   campaign.created_at = call.control->wall();
   const bool is_stored = co_await start_campaign(call.control, &campaign, std::move(devices));
   if (!is_stored) co_return not_committed();
-  call.campaigns->wake();
+  call.services->campaigns->wake();
   co_return reply_with_new(campaign, slips, 201);
 }
 
@@ -322,11 +324,11 @@ Answer post_campaign(Call call) {
   const CommandSender sender = caller_of(call.request).sender;
   const std::optional<Bytes> id = co_await choose_campaign_id(&call, &*request, sender);
   if (!id) co_return not_committed();
-  std::shared_ptr<void> lock = call.campaigns->try_lock(*id);
+  std::shared_ptr<void> lock = call.services->campaigns->try_lock(*id);
   for (const Patience patience{call.request, campaign_wait_seconds}; !lock;) {
     if (patience.over()) co_return refuse(503, "the campaign is still being prepared; try again");
     co_await Patience::pause();
-    lock = call.campaigns->try_lock(*id);
+    lock = call.services->campaigns->try_lock(*id);
   }
   std::optional<Campaign> campaign = co_await read_campaign(call.control, *id);
   if (!campaign) co_return not_committed();
@@ -393,7 +395,7 @@ Answer cancel_campaign(Call call) {
     }
     campaign->stage = Campaign::Stage::cancelled;
     is_cancelled = co_await write_campaign(call.control, &*campaign);
-    call.campaigns->wake();
+    call.services->campaigns->wake();
   }
   if (!is_cancelled) co_return not_committed();
   co_return refuse(503,

@@ -2,12 +2,12 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/ask.hpp"
-#include "broker/services/commands/command_request.hpp"
 #include "broker/api/call/list_pieces.hpp"
 #include "broker/api/call/request_caller.hpp"
 #include "broker/api/commands/command_history.hpp"
 #include "broker/api/commands/command_routes.hpp"
+#include "broker/calls/ask.hpp"
+#include "broker/services/commands/command_request.hpp"
 #include "broker/services/commands/published_commands.hpp"
 #include "broker/services/commands/queued_reason.hpp"
 #include "broker/session/leader/command_quota.hpp"

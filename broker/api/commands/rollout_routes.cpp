@@ -16,6 +16,7 @@
 #include "broker/services/campaigns/rollout_request.hpp"
 #include "broker/services/devices/device_filter.hpp"
 #include "broker/services/firmware/firmware_catalogue.hpp"
+#include "broker/services/set/service_set.hpp"
 
 namespace naru::broker {
 namespace {
@@ -24,7 +25,7 @@ constexpr std::uint64_t pause_wait_seconds = 10;
 
 awaitable<std::optional<HttpResponse>> resolve_firmware(const Call* call, CampaignPlan* plan,
                                                         FirmwareImage image) {
-  if (call->firmware == nullptr)
+  if (call->services->firmware == nullptr)
     co_return refuse(409, "firmware is not turned on; set firmware_url on every node, and restart");
   const bool is_current = co_await call->mirror->refresh();
   if (!is_current) co_return not_committed();
@@ -82,7 +83,7 @@ Answer change_pause(Call call, bool pauses) {
     // A rollout that halts again at once must not be resumed a second time.
     if (!is_stored && (pauses ? rollout.pause() : rollout.resume())) {
       is_stored = co_await write_rollout(call.control, &*campaign);
-      call.campaigns->wake();
+      call.services->campaigns->wake();
       continue;
     }
     is_stored = true;

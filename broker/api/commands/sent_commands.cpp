@@ -11,6 +11,7 @@
 #include "broker/api/commands/command_routes.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/services/campaigns/campaign_runner.hpp"
+#include "broker/services/set/service_set.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {
@@ -71,7 +72,7 @@ awaitable<std::optional<StoppedCampaigns>> stop_campaigns_of(const Call* call, S
       stopped.cancelled += is_stored ? 1 : 0;
     }
     stopped.is_stored = stopped.is_stored && is_stored;
-    call->campaigns->wake();
+    call->services->campaigns->wake();
   }
   co_return stopped;
 }

@@ -11,6 +11,7 @@
 #include "broker/services/campaigns/campaign_store.hpp"
 #include "broker/services/campaigns/rollout_request.hpp"
 #include "broker/services/firmware/firmware_files.hpp"
+#include "broker/services/set/service_set.hpp"
 
 namespace naru::broker {
 namespace {
@@ -37,8 +38,8 @@ Answer replace_record(const Call* call, FirmwareFile file, Bytes earlier_key, un
   if (!verdict) co_return not_committed();
   if (verdict->outcome != RecordSet::Outcome::changed) co_return refuse_change(verdict->outcome);
   const std::vector<std::uint16_t> missing = co_await call->mirror->announce_change();
-  if (!earlier_key.empty() && earlier_key != file.key && call->firmware != nullptr) {
-    co_await call->firmware->erase(std::move(earlier_key));
+  if (!earlier_key.empty() && earlier_key != file.key && call->services->firmware != nullptr) {
+    co_await call->services->firmware->erase(std::move(earlier_key));
   }
   Json body = firmware_json(file);
   if (!missing.empty()) body["missing"] = missing;
@@ -63,12 +64,12 @@ Answer put_firmware(Call call) {
                      "a name and a version must have 1 to 64 letters, digits and '._-+~', and "
                      "begin with a letter or digit");
   }
-  if (call.firmware == nullptr) co_return refuse(409, firmware_is_off);
+  if (call.services->firmware == nullptr) co_return refuse(409, firmware_is_off);
   if (call.request.upload.size == 0) co_return refuse(400, "the file is empty");
   if (call.request.upload.size > firmware_bytes_max)
     co_return refuse(413, "a firmware file can have at most 4 GiB");
   Result<FirmwareFile> stored =
-      co_await call.firmware->receive(std::move(file), call.request.upload);
+      co_await call.services->firmware->receive(std::move(file), call.request.upload);
   if (!stored) co_return refuse(stored.error());
   stored->created_at = call.control->wall();
   Call storing = call.derive("PUT", "/v1/internal/firmware", encode_firmware(*stored));
@@ -77,7 +78,7 @@ Answer put_firmware(Call call) {
   HttpResponse response = co_await std::move(recording);
   // After a failure with status 5xx, the record may exist.
   if (response.status >= 400 && response.status < 500) {
-    co_await call.firmware->erase(stored->key);
+    co_await call.services->firmware->erase(stored->key);
   }
   co_return response;
 }
@@ -110,7 +111,7 @@ Answer list_firmware(Call call) {
   std::vector<FirmwareFile> files = files_in(*call.mirror->records());
   std::ranges::stable_sort(files, std::greater{}, &FirmwareFile::created_at);
   Json body;
-  body["enabled"] = call.firmware != nullptr;
+  body["enabled"] = call.services->firmware != nullptr;
   body["files"] = Json::array();
   for (const FirmwareFile& file : files) {
     if (!file.key.empty()) body["files"].push_back(firmware_json(file));
@@ -120,7 +121,7 @@ Answer list_firmware(Call call) {
 
 // DELETE /v1/firmware/NAME/VERSION
 Answer delete_firmware(Call call) {
-  if (call.firmware == nullptr) co_return refuse(409, firmware_is_off);
+  if (call.services->firmware == nullptr) co_return refuse(409, firmware_is_off);
   const std::shared_ptr<void> lock = co_await lock_catalogue(&call);
   if (!lock) co_return not_committed();
   std::optional<FirmwareFile> file =

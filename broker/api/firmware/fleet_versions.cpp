@@ -3,8 +3,8 @@
 // GET /v1/firmware-versions counts the devices by the value of one reported field.
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/fleet_calls.hpp"
 #include "broker/api/firmware/firmware_routes.hpp"
+#include "broker/calls/fleet_calls.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/fleet/firmware/firmware_messages.hpp"
 #include "broker/shard/shard_core.hpp"

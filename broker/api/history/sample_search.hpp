@@ -6,8 +6,8 @@
 // A coroutine on shard 0 of the lane's leader. Takes about device_scan_seconds at most.
 #pragma once
 
-#include "broker/calls/query_times.hpp"
 #include "broker/api/history/device_scan.hpp"
+#include "broker/calls/query_times.hpp"
 #include "broker/fleet/history/sample_reader.hpp"
 #include "broker/text/history_warning.hpp"
 

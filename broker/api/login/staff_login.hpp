@@ -16,8 +16,8 @@
 #pragma once
 
 #include "broker/api/access/authenticator.hpp"
-#include "broker/calls/control.hpp"
 #include "broker/auth/openid.hpp"
+#include "broker/calls/control.hpp"
 #include "broker/config/login_config.hpp"
 #include "broker/net/http/json_fields.hpp"
 #include "broker/net/http_client/http_caller.hpp"

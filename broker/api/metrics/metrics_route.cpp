@@ -7,6 +7,7 @@
 #include "broker/api/metrics/metric_routes.hpp"
 #include "broker/services/metrics/metric_history.hpp"
 #include "broker/services/metrics/scrape.hpp"
+#include "broker/services/set/service_set.hpp"
 
 namespace naru::broker {
 
@@ -20,7 +21,7 @@ Answer get_metrics(Call call) {
 
 Answer get_history(Call call) {
   const auto since = number_parameter(call.request.query, "since", {0, ~std::uint64_t{0}, 0});
-  co_return since ? reply(call.history->json(*since)) : refuse(since.error());
+  co_return since ? reply(call.services->history->json(*since)) : refuse(since.error());
 }
 
 }  // namespace naru::broker

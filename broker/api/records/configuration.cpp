@@ -2,9 +2,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/records/record_routes.hpp"
 #include "broker/calls/ask.hpp"
 #include "broker/calls/control.hpp"
-#include "broker/api/records/record_routes.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/default_expiry.hpp"
 #include "broker/shard/shard_core.hpp"

@@ -6,13 +6,13 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/sinks/sink_json.hpp"
+#include "broker/api/sinks/sink_routes.hpp"
 #include "broker/calls/all_nodes.hpp"
 #include "broker/calls/ask.hpp"
 #include "broker/calls/lane_calls.hpp"
 #include "broker/records/record_calls.hpp"
 #include "broker/records/record_mirror.hpp"
-#include "broker/api/sinks/sink_json.hpp"
-#include "broker/api/sinks/sink_routes.hpp"
 #include "broker/session/leader/lane_streams.hpp"
 #include "broker/shard/shard_core.hpp"
 

@@ -3,8 +3,8 @@
 // POST /v1/rules/NAME/test: what a rule would make of a message. Nothing is stored.
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/control.hpp"
 #include "broker/api/streams/stream_routes.hpp"
+#include "broker/calls/control.hpp"
 #include "broker/config/definitions.hpp"
 #include "broker/config/rule_schema.hpp"
 #include "broker/config/rule_trial.hpp"

@@ -4,15 +4,15 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/all_nodes.hpp"
-#include "broker/calls/ask.hpp"
-#include "broker/services/audit/audit_message.hpp"
 #include "broker/api/call/list_page.hpp"
 #include "broker/api/call/request_caller.hpp"
-#include "broker/records/record_calls.hpp"
-#include "broker/services/streams/rule_totals.hpp"
 #include "broker/api/streams/stream_reading.hpp"
 #include "broker/api/streams/stream_routes.hpp"
+#include "broker/calls/all_nodes.hpp"
+#include "broker/calls/ask.hpp"
+#include "broker/records/record_calls.hpp"
+#include "broker/services/audit/audit_message.hpp"
+#include "broker/services/streams/rule_totals.hpp"
 #include "broker/session/publish/publisher.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "storage/base/base64.hpp"

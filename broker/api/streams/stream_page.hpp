@@ -15,8 +15,8 @@
 #include <optional>
 #include <vector>
 
-#include "broker/calls/lane_calls.hpp"
 #include "broker/api/streams/stream_cursor.hpp"
+#include "broker/calls/lane_calls.hpp"
 #include "broker/net/http/json_text.hpp"
 #include "broker/stream/offset_gaps.hpp"
 #include "storage/base/clock.hpp"

@@ -7,8 +7,8 @@
 // Bounded by: a page of each node at a time (stream_page.hpp).
 #pragma once
 
-#include "broker/calls/lane_calls.hpp"
 #include "broker/api/streams/stream_page.hpp"
+#include "broker/calls/lane_calls.hpp"
 
 namespace naru::broker {
 

@@ -7,9 +7,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/topics/topic_routes.hpp"
 #include "broker/calls/ask.hpp"
 #include "broker/calls/page_budget.hpp"
-#include "broker/api/topics/topic_routes.hpp"
 #include "broker/mqtt/routing/retained_index.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/shard/shard_core.hpp"

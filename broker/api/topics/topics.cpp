@@ -4,6 +4,7 @@
 #include "broker/mqtt/topics.hpp"
 #include "broker/api/topics/topic_routes.hpp"
 #include "broker/api/topics/topic_watch.hpp"
+#include "broker/services/set/service_set.hpp"
 #include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"
 
@@ -24,7 +25,7 @@ Answer watch_topics(Call call) {
   }
   // It has the form of an assigned client id, so it is not listed as a device.
   const Bytes client_id = "naru-" + encode_hex(random_bytes(10));
-  const int fd = (*call.connect)(client_id, call.request.caller);
+  const int fd = (*call.services->connect)(client_id, call.request.caller);
   if (fd < 0) co_return refuse(503, "the broker has no free file descriptor; try again");
   const auto watch = std::make_shared<TopicWatch>(fd, client_id, filter, call.request.abandoned);
   const bool is_subscribed = co_await watch->await_subscription();

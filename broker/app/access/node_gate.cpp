@@ -6,8 +6,8 @@
 #include <string>
 #include <utility>
 
-#include "broker/services/provisioning/device_registry.hpp"
 #include "broker/auth/text_file.hpp"
+#include "broker/services/provisioning/device_registry.hpp"
 #include "storage/base/base64.hpp"
 #include "storage/base/limits.hpp"
 

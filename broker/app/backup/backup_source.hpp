@@ -21,8 +21,8 @@
 #include <filesystem>
 #include <functional>
 
-#include "broker/calls/control.hpp"
 #include "broker/app/status/node_status.hpp"
+#include "broker/calls/control.hpp"
 #include "broker/net/http/json_text.hpp"
 
 namespace naru::broker {

@@ -16,8 +16,8 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
 
-#include "broker/calls/lane_control.hpp"
 #include "broker/app/cluster/lane_carrier.hpp"
+#include "broker/calls/lane_control.hpp"
 #include "broker/peers/peer_hosts.hpp"
 #include "broker/session/state/recovery.hpp"
 #include "cluster/lanes/lane_moves.hpp"

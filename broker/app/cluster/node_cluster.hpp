@@ -23,13 +23,13 @@
 #include <boost/asio/steady_timer.hpp>
 #include <csignal>
 
-#include "broker/calls/member_facts.hpp"
 #include "broker/app/cluster/cluster_file.hpp"
 #include "broker/app/cluster/cluster_finder.hpp"
 #include "broker/app/cluster/cluster_host.hpp"
 #include "broker/app/cluster/cluster_moves.hpp"
 #include "broker/app/cluster/node_calls.hpp"
 #include "broker/app/store/node_clock.hpp"
+#include "broker/calls/member_facts.hpp"
 #include "broker/net/http/http_server.hpp"
 #include "broker/peers/peer_core.hpp"
 #include "broker/shard/loop/shared_routes.hpp"

@@ -16,11 +16,11 @@
 #include <mutex>
 #include <optional>
 
-#include "broker/calls/disconnect_pace.hpp"
-#include "broker/calls/lane_control.hpp"
 #include "broker/app/cluster/lane_carrier.hpp"
 #include "broker/app/cluster/replication_events.hpp"
 #include "broker/app/cluster/transition_watch.hpp"
+#include "broker/calls/disconnect_pace.hpp"
+#include "broker/calls/lane_control.hpp"
 #include "broker/peers/replication_driver.hpp"
 
 namespace naru::broker {

@@ -10,9 +10,9 @@
 // Owned by ClusterMembership. start() runs before the shards, and everything else on shard 0.
 #pragma once
 
-#include "broker/calls/control.hpp"
 #include "broker/app/cluster/node_cluster.hpp"
 #include "broker/app/store/node_store.hpp"
+#include "broker/calls/control.hpp"
 
 namespace naru::broker {
 

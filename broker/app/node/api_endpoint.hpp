@@ -11,22 +11,22 @@
 #include <functional>
 #include <memory>
 
-#include "broker/services/audit/audit_log.hpp"
 #include "broker/api/access/authenticator.hpp"
-#include "broker/services/tokens/limited_token_feed.hpp"
-#include "broker/services/tokens/token_keeper.hpp"
-#include "broker/services/bans/ban_keeper.hpp"
-#include "broker/services/provisioning/provisioner.hpp"
-#include "broker/calls/call.hpp"
-#include "broker/services/campaigns/campaign_runner.hpp"
-#include "broker/services/commands/published_commands.hpp"
-#include "broker/services/metrics/metric_history.hpp"
-#include "broker/records/record_mirror.hpp"
 #include "broker/app/access/listeners.hpp"
 #include "broker/app/access/node_gate.hpp"
-#include "broker/services/firmware/firmware_service.hpp"
+#include "broker/calls/call.hpp"
 #include "broker/net/http/http_server.hpp"
 #include "broker/net/http_client/http_caller.hpp"
+#include "broker/records/record_mirror.hpp"
+#include "broker/services/audit/audit_log.hpp"
+#include "broker/services/bans/ban_keeper.hpp"
+#include "broker/services/campaigns/campaign_runner.hpp"
+#include "broker/services/commands/published_commands.hpp"
+#include "broker/services/firmware/firmware_service.hpp"
+#include "broker/services/metrics/metric_history.hpp"
+#include "broker/services/provisioning/provisioner.hpp"
+#include "broker/services/tokens/limited_token_feed.hpp"
+#include "broker/services/tokens/token_keeper.hpp"
 #include "broker/shard/loop/shards.hpp"
 
 namespace naru::broker {

@@ -12,15 +12,15 @@
 #include <mutex>
 #include <thread>
 
-#include "broker/calls/control.hpp"
 #include "broker/app/access/key_set_fetcher.hpp"
 #include "broker/app/membership/cluster_membership.hpp"
-#include "broker/app/status/node_status.hpp"
-#include "broker/app/watch/resource_watch.hpp"
-#include "broker/app/store/store_threads.hpp"
 #include "broker/app/pipeline/rule_book.hpp"
+#include "broker/app/status/node_status.hpp"
 #include "broker/app/store/journal_keeper.hpp"
 #include "broker/app/store/node_clock.hpp"
+#include "broker/app/store/store_threads.hpp"
+#include "broker/app/watch/resource_watch.hpp"
+#include "broker/calls/control.hpp"
 #include "storage/base/rate_limit.hpp"
 
 namespace naru::broker {

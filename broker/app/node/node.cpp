@@ -9,15 +9,15 @@
 
 #include <boost/asio/post.hpp>
 
-#include "broker/services/provisioning/device_registry.hpp"
-#include "broker/services/metrics/sys_topics.hpp"
 #include "broker/app/cluster/cluster_file.hpp"
-#include "broker/app/node/behaviour_warning.hpp"
 #include "broker/app/membership/restored_retained.hpp"
+#include "broker/app/node/behaviour_warning.hpp"
 #include "broker/app/store/node_retention.hpp"
 #include "broker/config/bridge_setup.hpp"
 #include "broker/config/builtin_streams.hpp"
 #include "broker/fleet/alert/alert_set.hpp"
+#include "broker/services/metrics/sys_topics.hpp"
+#include "broker/services/provisioning/device_registry.hpp"
 #include "broker/session/context/bridge_lock_id.hpp"
 #include "broker/session/state/recovery.hpp"
 #include "broker/start/lane_start.hpp"

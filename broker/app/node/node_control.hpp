@@ -8,10 +8,10 @@
 
 #include <deque>
 
-#include "broker/calls/control.hpp"
 #include "broker/app/backup/backup_source.hpp"
-#include "broker/app/status/node_status.hpp"
 #include "broker/app/reload/reloader.hpp"
+#include "broker/app/status/node_status.hpp"
+#include "broker/calls/control.hpp"
 
 namespace naru::broker {
 

@@ -11,10 +11,10 @@
 
 #include "broker/app/access/access_checks.hpp"
 #include "broker/app/access/connection_door.hpp"
-#include "broker/app/node/api_endpoint.hpp"
 #include "broker/app/membership/cluster_membership.hpp"
-#include "broker/app/store/store_threads.hpp"
+#include "broker/app/node/api_endpoint.hpp"
 #include "broker/app/store/node_clock.hpp"
+#include "broker/app/store/store_threads.hpp"
 
 namespace naru::broker {
 

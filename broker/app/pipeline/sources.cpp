@@ -6,8 +6,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/services/commands/command_request.hpp"
 #include "broker/mqtt/bridge_path.hpp"
+#include "broker/services/commands/command_request.hpp"
 #include "broker/session/publish/publisher.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/json/exact_json.hpp"

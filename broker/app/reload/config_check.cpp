@@ -8,12 +8,12 @@
 
 #include "broker/app/access/listeners.hpp"
 #include "broker/app/access/node_gate.hpp"
-#include "broker/app/reload/migration_notices.hpp"
 #include "broker/app/pipeline/bridges.hpp"
 #include "broker/app/pipeline/kafka_notices.hpp"
 #include "broker/app/pipeline/rule_book.hpp"
 #include "broker/app/pipeline/sink_checks.hpp"
 #include "broker/app/pipeline/sources.hpp"
+#include "broker/app/reload/migration_notices.hpp"
 #include "broker/config/cluster_keys.hpp"
 #include "broker/config/config_line.hpp"
 #include "broker/config/config_notices.hpp"

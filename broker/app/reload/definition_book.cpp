@@ -3,10 +3,10 @@
 
 #include <algorithm>
 
-#include "broker/services/tokens/api_token.hpp"
 #include "broker/config/alert_definitions.hpp"
 #include "broker/config/alert_streams.hpp"
 #include "broker/config/definition_merge.hpp"
+#include "broker/services/tokens/api_token.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {

@@ -4,8 +4,8 @@
 #include <iterator>
 #include <latch>
 
-#include "broker/app/reload/config_check.hpp"
 #include "broker/app/pipeline/bridges.hpp"
+#include "broker/app/reload/config_check.hpp"
 #include "broker/config/alert_definitions.hpp"
 #include "broker/config/cluster_keys.hpp"
 #include "broker/config/config_reload.hpp"

@@ -14,17 +14,17 @@
 #include <utility>
 #include <vector>
 
-#include "broker/calls/node_facts.hpp"
 #include "broker/app/access/access_checks.hpp"
 #include "broker/app/access/connection_door.hpp"
 #include "broker/app/access/listeners.hpp"
-#include "broker/app/watch/certificate_watch.hpp"
 #include "broker/app/membership/cluster_membership.hpp"
-#include "broker/app/reload/definition_book.hpp"
 #include "broker/app/pipeline/alert_book.hpp"
 #include "broker/app/pipeline/rule_book.hpp"
 #include "broker/app/pipeline/sinks.hpp"
+#include "broker/app/reload/definition_book.hpp"
 #include "broker/app/store/definition_rows.hpp"
+#include "broker/app/watch/certificate_watch.hpp"
+#include "broker/calls/node_facts.hpp"
 #include "broker/config/config_file.hpp"
 
 namespace naru::broker {

@@ -5,12 +5,12 @@
 #include <cstdio>
 #include <utility>
 
+#include "broker/app/membership/damage_repair.hpp"
+#include "broker/app/reload/reloader.hpp"
+#include "broker/app/watch/certificate_status.hpp"
 #include "broker/calls/member_names.hpp"
 #include "broker/calls/node_health.hpp"
 #include "broker/calls/replication_facts.hpp"
-#include "broker/app/watch/certificate_status.hpp"
-#include "broker/app/membership/damage_repair.hpp"
-#include "broker/app/reload/reloader.hpp"
 #include "broker/net/socket/descriptor_reserve.hpp"
 #include "storage/tables/journal.hpp"
 #include "storage/tables/schema.hpp"

@@ -8,19 +8,19 @@
 #include <string>
 #include <vector>
 
-#include "broker/calls/node_facts.hpp"
 #include "broker/app/access/listeners.hpp"
-#include "broker/app/watch/backup_watch.hpp"
 #include "broker/app/membership/cluster_membership.hpp"
-#include "broker/app/watch/flapping_watch.hpp"
-#include "broker/app/watch/resource_watch.hpp"
-#include "broker/app/watch/rule_watch.hpp"
-#include "broker/app/store/store_threads.hpp"
 #include "broker/app/pipeline/bridges.hpp"
 #include "broker/app/pipeline/rule_book.hpp"
 #include "broker/app/pipeline/sinks.hpp"
 #include "broker/app/pipeline/sources.hpp"
 #include "broker/app/store/node_clock.hpp"
+#include "broker/app/store/store_threads.hpp"
+#include "broker/app/watch/backup_watch.hpp"
+#include "broker/app/watch/flapping_watch.hpp"
+#include "broker/app/watch/resource_watch.hpp"
+#include "broker/app/watch/rule_watch.hpp"
+#include "broker/calls/node_facts.hpp"
 
 namespace naru::broker {
 

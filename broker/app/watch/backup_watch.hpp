@@ -12,8 +12,8 @@
 #include <optional>
 #include <string>
 
-#include "broker/app/store/store_threads.hpp"
 #include "broker/app/store/node_store.hpp"
+#include "broker/app/store/store_threads.hpp"
 #include "broker/config/config.hpp"
 
 namespace naru::broker {

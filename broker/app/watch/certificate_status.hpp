@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "broker/calls/node_facts.hpp"
 #include "broker/app/access/listeners.hpp"
 #include "broker/app/pipeline/bridges.hpp"
+#include "broker/calls/node_facts.hpp"
 
 namespace naru::broker {
 

@@ -9,9 +9,9 @@
 #include <future>
 #include <mutex>
 
-#include "broker/services/streams/disk_users.hpp"
 #include "broker/app/store/disk_forecast.hpp"
 #include "broker/app/store/disk_watch.hpp"
+#include "broker/services/streams/disk_users.hpp"
 
 namespace naru::broker {
 

@@ -3,8 +3,8 @@
 
 #include <utility>
 
-#include "broker/services/streams/give_way_calls.hpp"
 #include "broker/app/watch/spawned_answer.hpp"
+#include "broker/services/streams/give_way_calls.hpp"
 #include "broker/text/format_size.hpp"
 #include "storage/base/log.hpp"
 

@@ -12,8 +12,8 @@
 #include <boost/asio/io_context.hpp>
 #include <future>
 
-#include "broker/services/streams/stream_starts.hpp"
 #include "broker/app/store/node_store.hpp"
+#include "broker/services/streams/stream_starts.hpp"
 
 namespace naru::broker {
 

@@ -9,11 +9,11 @@
 #include <mutex>
 
 #include "broker/app/access/connection_door.hpp"
+#include "broker/app/store/disk_watch.hpp"
+#include "broker/app/store/memory_watch.hpp"
 #include "broker/app/watch/disk_outlook.hpp"
 #include "broker/app/watch/disk_relief.hpp"
 #include "broker/app/watch/usage_meter.hpp"
-#include "broker/app/store/disk_watch.hpp"
-#include "broker/app/store/memory_watch.hpp"
 #include "broker/shard/loop/shards.hpp"
 
 namespace naru::broker {

@@ -7,8 +7,8 @@
 // Used on shard 0. Owned by ApiEndpoint. One round runs at a time, and does a bounded amount.
 #pragma once
 
-#include "broker/services/audit/audit_log.hpp"
 #include "broker/auth/ban_list.hpp"
+#include "broker/services/audit/audit_log.hpp"
 #include "broker/session/leader/reconnect_tracker.hpp"
 #include "storage/base/rate_limit.hpp"
 

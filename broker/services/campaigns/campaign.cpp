@@ -6,13 +6,13 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/services/commands/command_request.hpp"
-#include "broker/services/campaigns/campaign_progress.hpp"
-#include "broker/services/campaigns/rollout_request.hpp"
-#include "broker/services/devices/tag_input.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/mqtt/device_pattern.hpp"
 #include "broker/net/http/json_fields.hpp"
+#include "broker/services/campaigns/campaign_progress.hpp"
+#include "broker/services/campaigns/rollout_request.hpp"
+#include "broker/services/commands/command_request.hpp"
+#include "broker/services/devices/tag_input.hpp"
 #include "broker/text/digest.hpp"
 #include "storage/base/archive.hpp"
 

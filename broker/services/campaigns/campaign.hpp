@@ -7,9 +7,9 @@
 // No IO. Values.
 #pragma once
 
-#include "broker/services/commands/command_calls.hpp"
 #include "broker/fleet/firmware/firmware_messages.hpp"
 #include "broker/fleet/rollout/rollout.hpp"
+#include "broker/services/commands/command_calls.hpp"
 #include "broker/session/command/campaign_row.hpp"
 #include "broker/session/command/ledger.hpp"
 

@@ -4,8 +4,8 @@
 #include <boost/algorithm/string/replace.hpp>
 #include <nlohmann/json.hpp>
 
-#include "broker/services/commands/command_request.hpp"
 #include "broker/services/campaigns/campaign_progress.hpp"
+#include "broker/services/commands/command_request.hpp"
 #include "broker/text/json/exact_json.hpp"
 
 namespace naru::broker {

@@ -5,8 +5,8 @@
 // No IO. Pure functions.
 #pragma once
 
-#include "broker/services/campaigns/campaign.hpp"
 #include "broker/net/http/json_fields.hpp"
+#include "broker/services/campaigns/campaign.hpp"
 
 namespace naru::broker {
 

@@ -8,9 +8,9 @@
 // position_page() runs on a shard. The rest is pure.
 #pragma once
 
-#include "broker/services/devices/device_filter.hpp"
 #include "broker/fleet/device/fix_filter.hpp"
 #include "broker/net/http/reply.hpp"
+#include "broker/services/devices/device_filter.hpp"
 #include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {

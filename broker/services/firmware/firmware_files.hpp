@@ -8,9 +8,9 @@
 
 #include <boost/asio/thread_pool.hpp>
 
-#include "broker/services/firmware/firmware_catalogue.hpp"
 #include "broker/firmware/firmware_store.hpp"
 #include "broker/net/http/http_message.hpp"
+#include "broker/services/firmware/firmware_catalogue.hpp"
 
 namespace naru::broker {
 

@@ -6,9 +6,9 @@
 #pragma once
 
 #include "broker/calls/call.hpp"
-#include "broker/services/firmware/firmware_files.hpp"
 #include "broker/config/config.hpp"
 #include "broker/firmware/download_server.hpp"
+#include "broker/services/firmware/firmware_files.hpp"
 #include "broker/shard/loop/shards.hpp"
 
 namespace naru::broker {

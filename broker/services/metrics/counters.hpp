@@ -1,6 +1,7 @@
 // broker/services/metrics/counters.hpp
 //
-// The counters of shards by name: for /v1/status and for metrics (broker/services/metrics/metrics.hpp).
+// The counters of shards by name: for /v1/status and for metrics
+// (broker/services/metrics/metrics.hpp).
 //
 // Sans-IO constants. Lives on any thread.
 #pragma once

@@ -6,6 +6,7 @@
 #include "broker/calls/ask.hpp"
 #include "broker/records/record_calls.hpp"
 #include "broker/records/record_mirror.hpp"
+#include "broker/services/set/service_set.hpp"
 
 namespace naru::broker {
 namespace {
@@ -69,8 +70,9 @@ awaitable<HttpResponse> change_ca_record(Call call, BytesView kind, CaChange cha
 }
 
 awaitable<HttpResponse> change_identity(Call call, CaChange change, IdentityEdit edit) {
-  RecordEdit rewrite = [registry = call.registry, name = change.name, edit = std::move(edit)](
-                           std::optional<Bytes>& value, Json& answer) -> Result<void> {
+  RecordEdit rewrite = [registry = call.services->registry, name = change.name,
+                        edit = std::move(edit)](std::optional<Bytes>& value,
+                                                Json& answer) -> Result<void> {
     if (const auto checked = check_ca_name(name); !checked) return checked.error();
     std::optional<DeviceIdentity> identity = value ? decode_identity(*value) : std::nullopt;
     if (value && !identity) return Error{Errc::newer, "a newer release has written '" + name + "'"};

@@ -6,8 +6,8 @@
 // Used on shard 0 of the node that leads the record set.
 #pragma once
 
-#include "broker/services/provisioning/device_registry.hpp"
 #include "broker/calls/call.hpp"
+#include "broker/services/provisioning/device_registry.hpp"
 
 namespace naru::broker {
 

@@ -12,9 +12,9 @@
 #include <set>
 #include <shared_mutex>
 
+#include "broker/auth/device_authority.hpp"
 #include "broker/services/provisioning/device_identity.hpp"
 #include "broker/services/provisioning/device_template.hpp"
-#include "broker/auth/device_authority.hpp"
 #include "storage/tables/definitions_row.hpp"
 
 namespace naru::broker {

@@ -5,8 +5,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/services/provisioning/device_identity.hpp"
 #include "broker/net/http/json_fields.hpp"
+#include "broker/services/provisioning/device_identity.hpp"
 
 namespace naru::broker {
 namespace {

@@ -7,9 +7,9 @@
 // Used on shard 0. Owned by ApiEndpoint. Bounded by a rate for each credential and by pending_max.
 #pragma once
 
+#include "broker/calls/call.hpp"
 #include "broker/services/provisioning/device_registry.hpp"
 #include "broker/services/provisioning/provisioning_messages.hpp"
-#include "broker/calls/call.hpp"
 #include "storage/base/recent_map.hpp"
 #include "storage/base/token_bucket.hpp"
 

@@ -11,9 +11,9 @@
 // Pure functions. Any thread.
 #pragma once
 
+#include "broker/net/http/json_text.hpp"
 #include "broker/services/provisioning/device_identity.hpp"
 #include "broker/services/provisioning/device_template.hpp"
-#include "broker/net/http/json_text.hpp"
 #include "broker/session/context/provisioning_request.hpp"
 
 namespace naru::broker {

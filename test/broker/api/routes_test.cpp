@@ -13,10 +13,10 @@
 #include "broker/api/clients/client_routes.hpp"
 #include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/api/commands/command_routes.hpp"
-#include "broker/services/metrics/counters.hpp"
 #include "broker/api/metrics/metric_routes.hpp"
 #include "broker/api/streams/stream_routes.hpp"
 #include "broker/api/topics/topic_routes.hpp"
+#include "broker/services/metrics/counters.hpp"
 
 namespace naru::broker::routes_test {
 

@@ -11,8 +11,8 @@
 #include <map>
 
 #include "broker/calls/control.hpp"
-#include "broker/services/campaigns/campaign_runner.hpp"
 #include "broker/net/http/request_clock.hpp"
+#include "broker/services/campaigns/campaign_runner.hpp"
 #include "storage/base/rng.hpp"
 
 namespace naru::test {

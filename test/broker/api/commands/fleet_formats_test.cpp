@@ -5,12 +5,12 @@
 
 #include <catch2/catch.hpp>
 
-#include "broker/services/tokens/api_token.hpp"
-#include "broker/services/campaigns/campaign.hpp"
 #include "broker/fleet/device/presence_row.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/fleet/mapping/mapped_row.hpp"
 #include "broker/rules/report_head.hpp"
+#include "broker/services/campaigns/campaign.hpp"
+#include "broker/services/tokens/api_token.hpp"
 #include "storage/tables/definitions_row.hpp"
 #include "storage/tables/schema.hpp"
 #include "test/support/golden.hpp"
