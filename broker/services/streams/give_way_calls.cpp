@@ -1,38 +1,14 @@
 // broker/services/streams/give_way_calls.cpp
 #include "broker/services/streams/give_way_calls.hpp"
 
-#include <nlohmann/json.hpp>
-
+#include "broker/calls/peer_call.hpp"
 #include "storage/base/features_6.hpp"
 
 namespace naru::broker {
-
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(DiskYield::Records, bytes, streams)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(DiskYield::Queue, bytes, owners, absent_since)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(DiskYield, expired, sent, queues, stream_bytes)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(GiveWay, expired_through, sessions, sent_through)
-
 namespace {
 
-Json yield_request(BytesView op, const YieldRules& rules) {
-  Json streams = Json::array();
-  for (const StreamRetention& each : rules.streams) {
-    if (!each.can_give_way()) continue;
-    streams.push_back(Json::array(
-        {each.stream, each.age.count(), each.waits_for_sinks, each.follows_disk, each.sinks}));
-  }
-  return {{"op", op}, {"streams", std::move(streams)}, {"disk_bytes", rules.disk_bytes}};
-}
-
-YieldRules yield_rules_in(const Json& request) {
-  YieldRules rules{{}, request.at("disk_bytes").get<std::uint64_t>()};
-  for (const Json& each : request.at("streams")) {
-    rules.streams.push_back({.stream = each.at(0).get<Bytes>(),
-                             .age = Millis{each.at(1).get<std::int64_t>()},
-                             .waits_for_sinks = each.at(2).get<bool>(),
-                             .follows_disk = each.at(3).get<bool>(),
-                             .sinks = each.at(4).get<std::vector<Bytes>>()});
-  }
+YieldRules without_fixed_streams(YieldRules rules) {
+  std::erase_if(rules.streams, [](const StreamRetention& each) { return !each.can_give_way(); });
   return rules;
 }
 
@@ -50,45 +26,38 @@ LaneSet lanes_on_disk(Control& control) {
 }  // namespace
 
 awaitable<DiskYield> ask_disk_yield(Control* control, YieldRules rules) {
-  const LaneReplies replies = co_await call_fleet(control, lanes_on_disk(*control),
-                                                  yield_request("yield", rules), answer_yield_call);
+  MeasureYield::Request request{without_fixed_streams(std::move(rules))};
+  const auto replies = co_await call_leaders<MeasureYield>(
+      own_call(control), lanes_on_disk(*control), std::move(request));
   DiskYield yield;
   if (replies.gaps.lanes.any()) co_return yield;
-  for (const LaneReplies::Part& part : replies.parts)
-    yield.add(nlohmann::json::parse(part.body).get<DiskYield>());
+  for (const auto& part : replies.parts) yield.add(part.reply);
   co_return yield;
 }
 
-Answer answer_yield_call(Control* control, Json request) {
-  const auto yield = std::make_shared<DiskYield>();
-  LaneVisitor add = [yield, rules = yield_rules_in(request)](ShardCore& core, LaneState& lane,
-                                                             Json&) {
-    add_yield(core, lane, rules, *yield);
+awaitable<Served<DiskYield>> MeasureYield::serve(Call call, Request request) {
+  auto add = [rules = std::move(request.rules)](ShardCore& core, LaneState& lane, Reply& yield) {
+    add_yield(core, lane, rules, yield);
   };
-  HttpResponse visited = co_await visit_lanes(control, std::move(request), 0, std::move(add));
-  if (visited.status != 200) co_return visited;
-  co_return reply(Json(nlohmann::json(*yield)));
+  return visit_lanes<Reply>(call.control, std::move(request.lanes), std::move(add));
 }
 
 awaitable<std::vector<Bytes>> order_give_way(Control* control, YieldRules rules, GiveWay order) {
-  Json request = yield_request("give_way", rules);
-  request["order"] = nlohmann::json(order);
-  const LaneReplies replies = co_await call_fleet(control, lanes_on_disk(*control),
-                                                  std::move(request), answer_give_way_call);
+  ApplyGiveWay::Request request{without_fixed_streams(std::move(rules)), std::move(order)};
+  const auto replies = co_await call_leaders<ApplyGiveWay>(
+      own_call(control), lanes_on_disk(*control), std::move(request));
   std::vector<Bytes> ended;
-  for (const Json& part : replies.bodies()) {
-    for (const Json& id : part) ended.push_back(id.get<Bytes>());
-  }
+  for (const auto& part : replies.parts)
+    ended.insert(ended.end(), part.reply.begin(), part.reply.end());
   co_return ended;
 }
 
-Answer answer_give_way_call(Control* control, Json request) {
-  LaneVisitor apply = [rules = yield_rules_in(request),
-                       order = nlohmann::json(request.at("order")).get<GiveWay>()](
-                          ShardCore& core, LaneState& lane, Json& ended) {
-    for (const Bytes& id : give_way(core, lane, rules, order)) ended.push_back(id);
+awaitable<Served<ApplyGiveWay::Reply>> ApplyGiveWay::serve(Call call, Request request) {
+  auto apply = [rules = std::move(request.rules), order = std::move(request.order)](
+                   ShardCore& core, LaneState& lane, Reply& ended) {
+    for (Bytes& id : give_way(core, lane, rules, order)) ended.push_back(std::move(id));
   };
-  return visit_lanes(control, std::move(request), Json::array(), std::move(apply));
+  return visit_lanes<Reply>(call.control, std::move(request.lanes), std::move(apply));
 }
 
 }  // namespace naru::broker
