@@ -16,7 +16,6 @@ Answer get_flapping(Call call);
 Answer start_trace(Call call);
 Answer read_trace(Call call);
 Answer stop_trace(Call call);
-Answer answer_trace_peer(Call call);
 Answer kick_client(Call call);
 Answer end_session(Call call);
 Answer list_subscriptions(Call call);

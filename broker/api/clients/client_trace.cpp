@@ -3,13 +3,13 @@
 // The routes of `naru clients trace`. Every shard of every node has a copy of a trace, because a
 // client can connect to any node, and any shard can refuse it. A read collects their lines and
 // renews their leases. It also starts the trace on a node that lacks it, as after a restart.
+#include "broker/api/clients/client_trace.hpp"
+
 #include <algorithm>
 
-#include <nlohmann/json.hpp>
-
 #include "broker/api/clients/client_routes.hpp"
-#include "broker/calls/all_nodes.hpp"
 #include "broker/calls/ask.hpp"
+#include "broker/calls/peer_call.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/digest.hpp"
@@ -25,9 +25,6 @@ constexpr NumberRange trace_seconds{1, 3'600, 300};
 constexpr NumberRange trace_payload_bytes{0, TraceSpec::payload_bytes_max, 0};
 // Far below ClientTraces::lease, so that a node that hangs does not end the trace on the others.
 constexpr std::uint64_t trace_peer_seconds = 2;
-
-// Its number is part of the request to another node.
-enum class TraceStep : std::uint8_t { start, read, stop };
 
 struct ShardTrace {
   TraceBuffer unread;
@@ -67,13 +64,7 @@ Json trace_line_json(const TraceLine& line, const MemberFacts* self) {
   return json;
 }
 
-// Returns this node's `lines` and `dropped`, or null if the node has too many traces.
-awaitable<Json> step_trace_here(Control* control, TraceSpec spec, TraceStep step) {
-  Question<ShardTrace> question = [spec, step](ShardCore& core) {
-    return step_trace_on_shard(core, spec, step);
-  };
-  std::vector<ShardTrace> shards = co_await ask_all<ShardTrace>(control, std::move(question));
-  if (std::ranges::any_of(shards, &ShardTrace::is_full)) co_return Json{};
+StepTrace::Reply collect_trace_lines(Control* control, std::vector<ShardTrace> shards) {
   TraceBuffer all;  // Its limits keep the answer small enough for another node.
   if (std::ranges::any_of(shards, &ShardTrace::is_late)) {
     all.add({.type = "started_late",
@@ -94,32 +85,26 @@ awaitable<Json> step_trace_here(Control* control, TraceSpec spec, TraceStep step
   const std::vector<MemberFacts> members = control->members();
   const auto found = std::ranges::find(members, "self", &MemberFacts::state);
   const MemberFacts* const self = found == members.end() ? nullptr : &*found;
-  Json part{{"lines", Json::array()}, {"dropped", dropped}};
-  for (const TraceLine& line : all.lines) part["lines"].push_back(trace_line_json(line, self));
-  co_return part;
+  StepTrace::Reply part{{}, dropped};
+  for (const TraceLine& line : all.lines) part.lines.push_back(trace_line_json(line, self));
+  return part;
 }
 
-// Adds the other nodes' parts to this node's, and returns the whole as a TracePage.
-awaitable<Json> step_trace_elsewhere(Control* control, TraceSpec spec, TraceStep step, Json own) {
-  Bytes target = write_path({"v1", "internal", "traces", spec.client_id, spec.id});
-  target += "?step=" + std::to_string(static_cast<unsigned>(step)) +
-            "&remaining_ms=" + std::to_string(spec.remaining.count()) +
-            "&payload_bytes=" + std::to_string(spec.payload_bytes);
+// Returns the parts of all nodes as a TracePage.
+Json trace_page_json(Control* control, const StepTrace::Request& request,
+                     MemberReplies<StepTrace::Reply> parts) {
+  const auto& [spec, step] = request;
   Json page{{"id", spec.id},
             {"client_id", spec.client_id},
             {"remaining_ms", step == TraceStep::stop ? 0 : spec.remaining.count()},
             {"payload_bytes", spec.payload_bytes}};
-  Json lines = std::move(own["lines"]);
-  auto dropped = own["dropped"].get<std::uint64_t>();
-  auto calling = ask_others(control, make_request("POST", target, {}, trace_peer_seconds),
-                            Audience::every_member);
-  const OtherNodes others = co_await std::move(calling);
-  for (const OtherNodes::Told& each : others.told) {
-    Json part = parse_json(each.body).value_or(Json::object());
-    for (Json& line : part["lines"]) lines.push_back(std::move(line));
-    dropped += part.value("dropped", std::uint64_t{0});
+  Json lines = Json::array();
+  std::uint64_t dropped = 0;
+  for (StepTrace::Reply& part : parts.replies) {
+    for (Json& line : part.lines) lines.push_back(std::move(line));
+    dropped += part.dropped;
   }
-  for (const std::uint16_t member : others.silent) {
+  for (const std::uint16_t member : parts.silent) {
     page["missing"].push_back(member);
     page["missing_names"].push_back(member_label(control->members(), member));
   }
@@ -127,18 +112,17 @@ awaitable<Json> step_trace_elsewhere(Control* control, TraceSpec spec, TraceStep
                    [](const Json& a, const Json& b) { return a.at("at") < b.at("at"); });
   page["dropped"] = dropped;
   page["lines"] = std::move(lines);
-  co_return page;
+  return page;
 }
 
 Answer step_trace(Control* control, TraceSpec spec, TraceStep step) {
-  Json own = co_await step_trace_here(control, spec, step);
-  if (own.is_null()) {
-    own = co_await step_trace_here(control, spec, TraceStep::stop);
-    co_return refuse(409, std::to_string(ClientTraces::traces_max) +
-                              " traces are already running; stop one, or wait until one ends");
-  }
-  const Json page = co_await step_trace_elsewhere(control, std::move(spec), step, std::move(own));
-  co_return reply(page);
+  StepTrace::Request request{std::move(spec), step};
+  auto parts = co_await call_members<StepTrace>(own_call(control), request, trace_peer_seconds);
+  if (parts) co_return reply(trace_page_json(control, request, std::move(*parts)));
+  request.step = TraceStep::stop;  // Some shards may have started the trace.
+  const auto stopped = co_await StepTrace::serve(own_call(control), std::move(request));
+  static_cast<void>(stopped);
+  co_return std::move(parts.error());
 }
 
 // A broker without an API listener has no audit stream by default.
@@ -195,18 +179,35 @@ Answer read_trace(Call call) { return continue_trace(std::move(call), TraceStep:
 // DELETE /v1/clients/CLIENT_ID/traces/ID
 Answer stop_trace(Call call) { return continue_trace(std::move(call), TraceStep::stop); }
 
-// POST /v1/internal/traces/CLIENT_ID/ID
-// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature of a route.
-Answer answer_trace_peer(Call call) {
-  const Query& query = call.request.query;
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
+awaitable<Served<StepTrace::Reply>> StepTrace::serve(Call call, Request request) {
+  Question<ShardTrace> question = [request](ShardCore& core) {
+    return step_trace_on_shard(core, request.spec, request.step);
+  };
+  std::vector<ShardTrace> shards = co_await ask_all<ShardTrace>(call.control, std::move(question));
+  if (std::ranges::none_of(shards, &ShardTrace::is_full))
+    co_return collect_trace_lines(call.control, std::move(shards));
+  co_return std::unexpected{
+      refuse(409, std::to_string(ClientTraces::traces_max) +
+                      " traces are already running; stop one, or wait until one ends")};
+}
+
+HttpRequest StepTrace::to_request(const Request& request) {
+  const auto& [spec, step] = request;
+  return make_request("POST", write_path({"v1", "internal", "traces", spec.client_id, spec.id}) +
+                                  "?step=" + std::to_string(static_cast<unsigned>(step)) +
+                                  "&remaining_ms=" + std::to_string(spec.remaining.count()) +
+                                  "&payload_bytes=" + std::to_string(spec.payload_bytes));
+}
+
+std::optional<StepTrace::Request> StepTrace::from_request(const HttpRequest& request) {
+  const Query& query = request.query;
   const auto step = number_parameter(query, "step", {0, static_cast<unsigned>(TraceStep::stop), 0});
   const auto remaining = number_parameter(query, "remaining_ms", {0, trace_seconds.most * 1000, 0});
   const auto payload = number_parameter(query, "payload_bytes", trace_payload_bytes);
-  if (!step || !remaining || !payload) co_return refuse(400, "invalid step of a trace");
-  TraceSpec spec{call.request.path[4], call.request.path[3], Millis{*remaining}, *payload};
-  const Json part =
-      co_await step_trace_here(call.control, std::move(spec), static_cast<TraceStep>(*step));
-  co_return part.is_null() ? refuse(409, "this node has too many traces") : reply(part);
+  if (!step || !remaining || !payload) return std::nullopt;
+  return Request{{request.path[4], request.path[3], Millis{*remaining}, *payload},
+                 static_cast<TraceStep>(*step)};
 }
 
 }  // namespace naru::broker

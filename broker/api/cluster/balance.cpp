@@ -107,8 +107,8 @@ class BalanceRun {
       }
       node.state = answer.state;
       if (answer.state == State::unreachable) continue;
-      node.counts = answer.counts;
-      node.before = answer.counts.connections;
+      node.counts = answer.counts();
+      node.before = answer.connections;
       if (answer.state == State::accepting) accepting_.push_back(&node);
     }
     if (accepting_.size() < 2) failure_ = "fewer than two nodes accept clients; see naru nodes";
@@ -165,7 +165,7 @@ class BalanceRun {
         const BalanceAnswer answer =
             co_await run_balance_step(call_.control, node->member, std::move(step));
         check_answer(*node, answer);
-        node->counts = answer.counts;
+        node->counts = answer.counts();
         if (answer.state == State::unreachable || answer.state == State::in_other_run)
           node->counts.reset();
       }

@@ -1,11 +1,9 @@
 // broker/api/cluster/balance_step.cpp
 #include "broker/api/cluster/balance_step.hpp"
 
-#include <nlohmann/json.hpp>
-
 #include "broker/api/cluster/cluster_routes.hpp"
-#include "broker/calls/all_nodes.hpp"
 #include "broker/calls/ask.hpp"
+#include "broker/calls/peer_call.hpp"
 #include "broker/shard/shard_core.hpp"
 
 namespace naru::broker {
@@ -60,7 +58,11 @@ void note_moved(BalanceLease& lease, const Checksums& moved) {
   lease.moved = std::move(all);
 }
 
-awaitable<BalanceAnswer> run_own_balance_step(Control* control, BalanceStep step) {
+}  // namespace
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
+awaitable<Served<BalanceAnswer>> StepBalance::serve(Call call, BalanceStep step) {
+  Control* const control = call.control;
   using State = BalanceAnswer::State;
   BalanceLease& lease = control->balance_lease;
   BalanceAnswer answer{accepts_clients(*control) ? State::accepting : State::not_accepting};
@@ -71,57 +73,28 @@ awaitable<BalanceAnswer> run_own_balance_step(Control* control, BalanceStep step
     answer.other_run_from = lease.node;
   } else if (step.disconnect == 0) {
     note_moved(lease, step.moved);
-    auto counting =
-        count_own_clients(control, step.run == 0 ? control->store_now() : lease.began_at);
-    answer.counts = co_await std::move(counting);
+    const StoreMillis since = step.run == 0 ? control->store_now() : lease.began_at;
+    const ClientCounts counts = co_await count_own_clients(control, since);
+    answer.connections = counts.connections;
+    answer.movable = counts.movable;
+    answer.returned = counts.returned;
   } else if (answer.state == State::accepting) {
     answer.disconnected = co_await disconnect_cheapest(control, step.disconnect);
   }
   co_return answer;
 }
 
-}  // namespace
-
-awaitable<BalanceAnswer> run_balance_step(Control* control, MemberFacts member, BalanceStep step) {
-  BalanceAnswer answer;
-  if (member.state == "self") {
-    answer = co_await run_own_balance_step(control, step);
-  } else if (member.linked) {
-    const Json request{{"run", step.run},
-                       {"from", step.from},
-                       {"disconnect", step.disconnect},
-                       {"is_last", step.is_last},
-                       {"moved", step.moved}};
-    const HttpResponse response = co_await call_node(
-        control, member.number,
-        make_request("POST", "/v1/internal/balance", dump(request), balance_step_seconds));
-    const Json body = parse_json(response.body).value_or(Json{});
-    if (response.status != 200 || !body.is_object()) co_return answer;
-    const auto count = [&body](const char* name) { return body.value(name, std::uint64_t{0}); };
-    answer = {static_cast<BalanceAnswer::State>(count("state")),
-              {count("connections"), count("movable"), count("returned")},
-              body.value("disconnected", Checksums{}),
-              static_cast<std::uint16_t>(count("other_run_from"))};
-  }
-  co_return answer;
+HttpRequest StepBalance::to_request(const BalanceStep& step) {
+  return make_request("POST", "/v1/internal/balance", dump(Json(step)));
 }
 
-// POST /v1/internal/balance
-Answer answer_balance_peer(Call call) {
-  const Json request = parse_json(call.request.body).value_or(Json{});
-  if (!request.is_object()) co_return refuse(400, "the body is not a JSON object");
-  const BalanceStep step{request.value("run", std::uint64_t{0}),
-                         request.value("from", std::uint16_t{0}),
-                         request.value("disconnect", std::uint64_t{0}),
-                         request.value("is_last", false), request.value("moved", Checksums{})};
-  const BalanceAnswer answer = co_await run_own_balance_step(call.control, step);
-  const Json body{{"state", static_cast<unsigned>(answer.state)},
-                  {"connections", answer.counts.connections},
-                  {"movable", answer.counts.movable},
-                  {"returned", answer.counts.returned},
-                  {"disconnected", answer.disconnected},
-                  {"other_run_from", answer.other_run_from}};
-  co_return reply(body);
+awaitable<BalanceAnswer> run_balance_step(Control* control, MemberFacts member, BalanceStep step) {
+  const bool is_self = member.state == "self";
+  if (!is_self && (!member.linked || member.number == 0)) co_return BalanceAnswer{};
+  const std::uint16_t number = is_self ? std::uint16_t{0} : member.number;
+  const Served<BalanceAnswer> answer = co_await call_member<StepBalance>(
+      own_call(control), number, std::move(step), balance_step_seconds);
+  co_return answer.value_or(BalanceAnswer{});
 }
 
 }  // namespace naru::broker

@@ -7,6 +7,7 @@
 
 #include "broker/calls/call.hpp"
 #include "broker/calls/member_facts.hpp"
+#include "broker/calls/wire_fields.hpp"
 #include "broker/session/front/client_moves.hpp"
 
 namespace naru::broker {
@@ -18,14 +19,27 @@ struct BalanceStep {
   bool is_last = false;          // Releases the lease, and does nothing else.
   // Checksums of the moved clients that this node has not been told of yet.
   std::vector<std::uint32_t> moved{};
+  NARU_WIRE_FIELDS(BalanceStep, run, from, disconnect, is_last, moved)
 };
 
 struct BalanceAnswer {
+  ClientCounts counts() const { return {connections, movable, returned}; }
+
+  // Its number is on the wire.
   enum class State : std::uint8_t { accepting, not_accepting, unreachable, in_other_run };
   State state = State::unreachable;
-  ClientCounts counts{};
-  std::vector<std::uint32_t> disconnected{};  // The checksum of each client.
-  std::uint16_t other_run_from = 0;           // With in_other_run: the member that carries it out.
+  std::uint64_t connections = 0, movable = 0, returned = 0;  // See ClientCounts.
+  std::vector<std::uint32_t> disconnected{};                 // The checksum of each client.
+  std::uint16_t other_run_from = 0;  // With in_other_run: the member that carries it out.
+  NARU_WIRE_FIELDS(BalanceAnswer, state, connections, movable, returned, disconnected,
+                   other_run_from)
+};
+
+struct StepBalance {
+  using Request = BalanceStep;
+  using Reply = BalanceAnswer;
+  static awaitable<Served<Reply>> serve(Call call, Request step);
+  static HttpRequest to_request(const Request& step);
 };
 
 // Carries out the step on that member, which can be this node.

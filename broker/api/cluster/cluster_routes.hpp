@@ -23,7 +23,6 @@ Answer get_drain(Call call);
 Answer begin_drain(Call call);
 Answer end_drain(Call call);
 Answer balance_clients(Call call);
-Answer answer_balance_peer(Call call);
 Answer get_store(Call call);
 Answer post_backup(Call call);
 Answer answer_backup_peer(Call call);

@@ -178,18 +178,15 @@ Answer erase_device(Call call) {
                    "naru status, and repeat the request");
 }
 
-// POST /v1/internal/erasures
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
-Answer answer_erasure_peer(Call call) {
-  storage::ErasureScope scope;
-  if (!storage::decode_row(call.request.body, scope) || !is_erasable_id(scope.device))
-    co_return refuse(400, "the body is not a valid erasure");
+awaitable<Served<EraseRecords::Reply>> EraseRecords::serve(Call call, Request scope) {
+  if (!is_erasable_id(scope.device))
+    co_return std::unexpected{refuse(400, "the body is not a valid erasure")};
   RecordSearch search{std::move(scope)};
-  const std::vector<LaneId> lanes = co_await erase_in_led_lanes(call.control, &search);
-  HttpResponse response;
-  response.type = "application/octet-stream";
-  encode_fields(PeerErasure{lanes, search.report()}, response.body);
-  co_return response;
+  Reply erased;
+  erased.lanes = co_await erase_in_led_lanes(call.control, &search);
+  erased.report = search.report();
+  co_return erased;
 }
 
 }  // namespace naru::broker

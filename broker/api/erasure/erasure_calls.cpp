@@ -1,10 +1,7 @@
 // broker/api/erasure/erasure_calls.cpp
 #include "broker/api/erasure/erasure_calls.hpp"
 
-#include <nlohmann/json.hpp>
-
-#include "broker/api/erasure/erasure_routes.hpp"
-#include "broker/calls/lane_calls.hpp"
+#include "broker/calls/peer_call.hpp"
 #include "broker/fleet/erasure/device_erasure.hpp"
 #include "broker/fleet/erasure/message_erasure.hpp"
 #include "broker/net/http/reply.hpp"
@@ -69,19 +66,17 @@ awaitable<bool> erase_in_all_lanes(Control* control, RecordSearch* search, Erasu
   // The erasure of the device's rows has relied on leading its lane.
   if (left[cluster::lane_of(search->scope().device)]) co_return false;
   report->add(search->report());
-  Call call = Call{control, {}}.derive("POST", "/v1/internal/erasures",
-                                       storage::encode_row(search->scope()));
-  set_parameter(call.request, "report", "true");  // A node of release 0.5.0 needs it.
+  LaneCall wanted{
+      .call = outgoing_call(own_call(control), encode_request<EraseRecords>(search->scope()), 0),
+      .serve = answer_call<EraseRecords>};
   // A leader omits a lane whose commit has failed, so that lane gets a second attempt.
   for (int attempt = 0; attempt < 2 && left.any(); ++attempt) {
-    auto calling = call_lanes({.call = call, .serve = answer_erasure_peer, .lanes = left});
-    const LaneReplies replies = co_await std::move(calling);
-    for (const LaneReplies::Part& part : replies.parts) {
-      PeerErasure answer;
-      if (!decode_fields(part.body, answer)) continue;
+    wanted.lanes = left;
+    const auto replies = decode_replies<EraseRecords>(co_await call_lanes(wanted));
+    for (const auto& part : replies.parts) {
       const LaneSet before = left;
-      for (const LaneId lane : answer.lanes) left.reset(lane);
-      if (left != before) report->add(answer.report);
+      for (const LaneId lane : part.reply.lanes) left.reset(lane);
+      if (left != before) report->add(part.reply.report);
     }
   }
   co_return left.none();
@@ -135,5 +130,28 @@ awaitable<std::optional<bool>> erase_everywhere(Control* control, RecordSearch* 
   co_return first->was_known() || first->was_connected();
 }
 // NOLINTEND(performance-unnecessary-value-param)
+
+HttpRequest EraseRecords::to_request(const Request& scope) {
+  // A node of release 0.5.0 omits its report without the parameter.
+  return make_request("POST", "/v1/internal/erasures?report=true", storage::encode_row(scope));
+}
+
+std::optional<EraseRecords::Request> EraseRecords::from_request(const HttpRequest& request) {
+  Request scope;
+  if (!storage::decode_row(request.body, scope)) return std::nullopt;
+  return scope;
+}
+
+HttpResponse EraseRecords::to_response(const Reply& erased) {
+  HttpResponse response{200, {}, {}, "application/octet-stream"};
+  encode_fields(erased, response.body);
+  return response;
+}
+
+std::optional<EraseRecords::Reply> EraseRecords::from_response(const HttpResponse& response) {
+  Reply erased;
+  if (!decode_fields(response.body, erased)) return std::nullopt;
+  return erased;
+}
 
 }  // namespace naru::broker

@@ -3,10 +3,11 @@
 // Runs an erasure on the shards and nodes. One that fails may have taken effect in part, and can be
 // repeated.
 //
-// Coroutines on shard 0. Another node answers through POST /v1/internal/erasures.
+// Coroutines on shard 0.
 #pragma once
 
 #include "broker/api/erasure/record_search.hpp"
+#include "broker/calls/call.hpp"
 
 namespace naru::broker {
 
@@ -19,15 +20,24 @@ awaitable<std::optional<bool>> erase_everywhere(Control* control, RecordSearch* 
 // stream records.
 awaitable<std::vector<std::uint16_t>> erase_in_led_lanes(Control* control, RecordSearch* search);
 
-// The answer to POST /v1/internal/erasures.
-struct PeerErasure {
-  std::vector<std::uint16_t> lanes;
-  ErasureReport report{};
+// Runs erase_in_led_lanes() on a leader. Both bodies are binary.
+struct EraseRecords {
+  using Request = storage::ErasureScope;
+  struct Reply {
+    std::vector<std::uint16_t> lanes;
+    ErasureReport report{};
 
-  template <class Archive>
-  void fields(Archive& a) {
-    a(lanes, report);
-  }
+    template <class Archive>
+    void fields(Archive& a) {
+      a(lanes, report);
+    }
+  };
+  static awaitable<Served<Reply>> serve(Call call, Request scope);
+
+  static HttpRequest to_request(const Request& scope);
+  static std::optional<Request> from_request(const HttpRequest& request);
+  static HttpResponse to_response(const Reply& erased);
+  static std::optional<Reply> from_response(const HttpResponse& response);
 };
 
 }  // namespace naru::broker

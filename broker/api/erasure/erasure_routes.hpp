@@ -7,6 +7,5 @@ namespace naru::broker {
 
 std::optional<HttpResponse> check_erasure(HttpRequest& request);
 Answer erase_device(Call call);
-Answer answer_erasure_peer(Call call);
 
 }  // namespace naru::broker
