@@ -6,12 +6,11 @@
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
-#include <nlohmann/json.hpp>
 
 #include "broker/app/store/backup.hpp"
 #include "broker/app/store/backup_files.hpp"
-#include "broker/calls/all_nodes.hpp"
 #include "broker/calls/ask.hpp"
+#include "broker/calls/peer_call.hpp"
 #include "broker/session/leader/lane_outboxes.hpp"
 #include "broker/session/leader/spool.hpp"
 
@@ -58,9 +57,11 @@ void BackupSource::clean_up(const std::string& data_directory) {
   std::filesystem::remove_all(checkpoint_in(data_directory), ignored);
 }
 
-awaitable<HttpResponse> BackupSource::answer(Json request) {
-  const auto step = request.at("step").get<std::string>();
-  const auto id = request.at("id").get<std::uint64_t>();
+Answer BackupSource::answer_step(Bytes body) {
+  const auto request = decode_wire<BackupStep::Request>(body);
+  if (!request) co_return refuse(400, "the body is not a step of a backup");
+  const Bytes& step = request->step;
+  const std::uint64_t id = request->id;
   if (step == "pause" && id_ == 0) {
     id_ = id;
     heard_at_ = node_.clock.now();
@@ -71,22 +72,25 @@ awaitable<HttpResponse> BackupSource::answer(Json request) {
     co_return refuse(409, id_ == 0 ? "it has restarted, or given up the backup"
                                    : "another backup of the cluster is running");
   heard_at_ = node_.clock.now();
-  std::optional<awaitable<HttpResponse>> answering;
-  if (step == "pause") answering.emplace(pause());
-  if (step == "positions") answering.emplace(positions());
+  if (step == "positions") co_return encode_reply<FindBackupPositions>(co_await positions());
   if (step == "checkpoint")
-    answering.emplace(checkpoint(request.at("needed").get<std::vector<std::uint64_t>>()));
-  if (step == "retained") answering.emplace(copy_retained());
-  if (step == "read")
-    answering.emplace(
-        read(request.at("file").get<std::string>(), request.at("offset").get<std::uint64_t>()));
-  if (answering) co_return co_await std::move(*answering);
+    co_return encode_reply<MakeBackupCopy>(co_await checkpoint(request->needed.value()));
+  if (step == "retained") co_return encode_reply<MakeBackupCopy>(co_await copy_retained());
+  if (step == "read") {
+    co_return encode_reply<ReadBackupPiece>(
+        co_await read(request->file.value(), request->offset.value()));
+  }
+  co_return encode_reply<SteerBackup>(co_await steer(step));
+}
+
+awaitable<Served<SteerBackup::Reply>> BackupSource::steer(Bytes step) {
+  if (step == "pause") co_return co_await pause();
   if (step == "verify") node_.store.damage.request_search();
   if (step == "resume" && control_.store_now() >= paused_until_)
-    co_return refuse(503, "the checkpoints took more than 30 s");
+    co_return std::unexpected{refuse(503, "the checkpoints took more than 30 s")};
   auto ending = step == "end" ? end() : set_pause(0);
   co_await std::move(ending);
-  co_return reply(Json::object());
+  co_return SteerBackup::Reply{};
 }
 
 awaitable<void> BackupSource::set_pause(StoreMillis until) {
@@ -115,15 +119,15 @@ awaitable<void> BackupSource::end_when_silent(std::uint64_t id) {
   }
 }
 
-awaitable<HttpResponse> BackupSource::pause() {
+awaitable<Served<SteerBackup::Reply>> BackupSource::pause() {
   co_await set_pause(control_.store_now() + backup_pause_max);
   const Patience patience{HttpRequest{}, backup_wait_seconds};
   while (!patience.over()) {
     const std::vector<bool> busy = co_await ask_all<bool>(&control_, has_messages_in_transit);
-    if (std::ranges::count(busy, true) == 0) co_return reply(Json::object());
+    if (std::ranges::count(busy, true) == 0) co_return SteerBackup::Reply{};
     co_await Patience::pause();
   }
-  co_return refuse(503, "it is waiting for another node");
+  co_return std::unexpected{refuse(503, "it is waiting for another node")};
 }
 
 std::vector<std::uint64_t> BackupSource::indexes_of(Position position) {
@@ -141,16 +145,16 @@ std::vector<std::uint64_t> BackupSource::indexes_of(Position position) {
   return indexes;
 }
 
-awaitable<HttpResponse> BackupSource::positions() {
+awaitable<FindBackupPositions::Reply> BackupSource::positions() {
   co_await await_fresh_status(&control_);
-  Json body{{"applied", indexes_of(Position::acknowledged)}};
+  FindBackupPositions::Reply found{indexes_of(Position::acknowledged)};
   const std::vector<std::uint32_t> terms =
       co_await ask_all<std::uint32_t>(&control_, highest_term_on);
-  body["term"] = std::ranges::max(terms);
-  co_return reply(body);
+  found.term = std::ranges::max(terms);
+  co_return found;
 }
 
-awaitable<HttpResponse> BackupSource::checkpoint(std::vector<std::uint64_t> needed) {
+awaitable<BackupSource::ServedCopy> BackupSource::checkpoint(std::vector<std::uint64_t> needed) {
   std::vector<std::uint64_t> any_copy = needed;
   for (std::uint64_t& each : any_copy) each = std::min<std::uint64_t>(each, 1);
   const Patience patience{HttpRequest{}, backup_wait_seconds};
@@ -166,7 +170,7 @@ awaitable<HttpResponse> BackupSource::checkpoint(std::vector<std::uint64_t> need
   co_return co_await reply_with_copy(std::move(make), std::move(lanes));
 }
 
-awaitable<HttpResponse> BackupSource::copy_retained() {
+awaitable<BackupSource::ServedCopy> BackupSource::copy_retained() {
   return reply_with_copy(
       [this](const std::string& directory) {
         clean_up(node_.config.persistence_location);
@@ -175,9 +179,9 @@ awaitable<HttpResponse> BackupSource::copy_retained() {
       {});
 }
 
-awaitable<HttpResponse> BackupSource::reply_with_copy(MakeCopy make,
-                                                      std::vector<std::uint16_t> lanes) {
-  Json body{{"store_time", control_.store_now()}, {"taken_at", control_.wall()}};
+awaitable<BackupSource::ServedCopy> BackupSource::reply_with_copy(
+    MakeCopy make, std::vector<std::uint16_t> lanes) {
+  MakeBackupCopy::Reply copy{control_.store_now(), control_.wall()};
   const auto files = std::make_shared<backup_files::StoredFiles>();
   auto making = run_([this, files, make = std::move(make)]() -> Result<void> {
     if (!make) return {};
@@ -189,17 +193,17 @@ awaitable<HttpResponse> BackupSource::reply_with_copy(MakeCopy make,
     return {};
   });
   const Result<void> made = co_await std::move(making);
-  if (!made) co_return refuse(made.error());
+  if (!made) co_return std::unexpected{refuse(made.error())};
   // A lane may have left this node meanwhile.
   co_await await_fresh_status(&control_);
   std::erase_if(lanes,
                 [now = indexes_of(Position::written)](LaneId lane) { return now[lane] == 0; });
-  body["lanes"] = lanes;
-  body["files"] = *files;
-  co_return reply(body);
+  copy.lanes = std::move(lanes);
+  copy.files = std::move(*files);
+  co_return copy;
 }
 
-awaitable<HttpResponse> BackupSource::read(std::string file, std::uint64_t offset) {
+awaitable<Served<Bytes>> BackupSource::read(std::string file, std::uint64_t offset) {
   const auto piece = std::make_shared<Bytes>(backup_piece_bytes, '\0');
   const std::filesystem::path path = checkpoint_in(node_.config.persistence_location) /
                                      std::filesystem::path{std::move(file)}.filename();
@@ -211,8 +215,8 @@ awaitable<HttpResponse> BackupSource::read(std::string file, std::uint64_t offse
     return {};
   });
   const Result<void> done = co_await std::move(reading);
-  if (!done) co_return refuse(done.error());
-  co_return HttpResponse{200, std::move(*piece), {}, "application/octet-stream"};
+  if (!done) co_return std::unexpected{refuse(done.error())};
+  co_return std::move(*piece);
 }
 
 }  // namespace naru::broker

@@ -1,17 +1,7 @@
 // broker/app/backup/backup_source.hpp
 //
 // BackupSource is a member's side of the backup of its cluster. The node that writes the backup
-// sends it these steps, each a JSON object with `step` and `id`:
-//
-//   pause       Stops messages from moving between lanes.
-//   positions   Returns how far each lane that this node leads is applied.
-//   checkpoint  Waits for the positions in `needed`, makes a checkpoint of the store in the data
-//               directory, and returns the lanes and files that it has.
-//   resume      Ends the pause, and fails if it has run out before.
-//   read        Returns a piece of a `file`, from `offset`.
-//   wait        Does nothing; the backup is still running.
-//   retained    Instead of a checkpoint: makes a store with only the retained messages.
-//   end         Deletes the checkpoint.
+// sends it the steps in backup_calls.hpp.
 //
 // It serves one backup at a time, and gives up on one that has been silent for a minute.
 //
@@ -21,9 +11,9 @@
 #include <filesystem>
 #include <functional>
 
+#include "broker/app/backup/backup_calls.hpp"
 #include "broker/app/status/node_status.hpp"
 #include "broker/calls/control.hpp"
-#include "broker/net/http/json_text.hpp"
 
 namespace naru::broker {
 
@@ -37,17 +27,21 @@ class BackupSource {
 
   // Deletes the checkpoint that an earlier run has left.
   static void clean_up(const std::string& data_directory);
-  awaitable<HttpResponse> answer(Json request);
+  // Takes the body of a BackupStep.
+  Answer answer_step(Bytes body);
 
  private:
-  awaitable<HttpResponse> pause();
-  awaitable<HttpResponse> positions();
-  awaitable<HttpResponse> checkpoint(std::vector<std::uint64_t> needed);
-  awaitable<HttpResponse> copy_retained();
+  using ServedCopy = Served<MakeBackupCopy::Reply>;
+
+  awaitable<Served<SteerBackup::Reply>> steer(Bytes step);
+  awaitable<Served<SteerBackup::Reply>> pause();
+  awaitable<FindBackupPositions::Reply> positions();
+  awaitable<ServedCopy> checkpoint(std::vector<std::uint64_t> needed);
+  awaitable<ServedCopy> copy_retained();
   // Lists the files that `make` puts into the directory, or none if `make` is empty.
   using MakeCopy = std::function<Result<void>(const std::string& directory)>;
-  awaitable<HttpResponse> reply_with_copy(MakeCopy make, std::vector<std::uint16_t> lanes);
-  awaitable<HttpResponse> read(std::string file, std::uint64_t offset);
+  awaitable<ServedCopy> reply_with_copy(MakeCopy make, std::vector<std::uint16_t> lanes);
+  awaitable<Served<Bytes>> read(std::string file, std::uint64_t offset);
   awaitable<void> set_pause(StoreMillis until);
   awaitable<void> end();
   awaitable<void> end_when_silent(std::uint64_t id);

@@ -5,9 +5,7 @@
 #include <fstream>
 #include <random>
 
-#include <nlohmann/json.hpp>
-
-#include "broker/net/http/reply.hpp"
+#include "broker/calls/peer_call.hpp"
 #include "storage/base/crc32c.hpp"
 #include "storage/base/log.hpp"
 #include "storage/kv/synced_file.hpp"
@@ -25,11 +23,8 @@ Error lanes_unavailable(std::ptrdiff_t count) {
               " lanes are unavailable or being moved; see naru nodes, and try again"};
 }
 
-BackupPart parse_backup_part(MemberNumber member, const Bytes& answer) {
-  const Json body = Json::parse(answer);
-  return {{member, body.at("store_time").get<StoreMillis>(), body.at("taken_at").get<WallMillis>(),
-           body.at("lanes").get<std::vector<std::uint16_t>>()},
-          body.at("files").get<backup_files::StoredFiles>()};
+BackupPart backup_part_of(MemberNumber member, const MakeBackupCopy::Reply& copy) {
+  return {{member, copy.store_time, copy.taken_at, copy.lanes}, copy.files};
 }
 
 Result<void> append_piece(const std::filesystem::path& path, BytesView piece, bool is_last) {
@@ -58,24 +53,23 @@ ClusterBackup::ClusterBackup(Control& control, BackupSource& own, RunFileWork ru
   }
 }
 
-awaitable<Result<Bytes>> ClusterBackup::send(MemberNumber member, const char* step, Json request) {
-  request["step"] = step;
-  request["id"] = id_;
+template <class C>
+awaitable<Result<typename C::Reply>> ClusterBackup::send(MemberNumber member, const char* step,
+                                                         BackupStep::Request request) {
+  request.step = step;
+  request.id = id_;
+  HttpRequest encoded = encode_request<C>(request);
   std::optional<HttpResponse> response;
   if (member == members_.front()) {
-    response = co_await own_.answer(std::move(request));
+    response = co_await own_.answer_step(std::move(encoded.body));
   } else {
-    HttpRequest passed;
-    passed.method = "POST";
-    passed.target = "/v1/internal/backup";
-    passed.body = dump(request);
-    response = co_await control_.pass_on(member, std::move(passed));
+    response = co_await control_.pass_on(member, std::move(encoded));
   }
-  if (response && response->status == 200) co_return std::move(response->body);
-  const Json refusal = parse_json(response ? response->body : "").value_or(Json::object());
+  auto served = decode_reply<C>(std::move(response).value_or(refuse(503, "it does not answer")));
+  if (served) co_return std::move(*served);
   co_return Error{Errc::unavailable, "no backup was made; " +
                                          member_label(control_.members(), member) + ": " +
-                                         refusal.value("error", "it does not answer")};
+                                         reason_of(served.error())};
 }
 
 // Goes on after an error, and returns the first.
@@ -83,7 +77,7 @@ awaitable<Result<void>> ClusterBackup::send_to_all(const char* step) {
   all_sent_at_ = control_.store_now();
   Result<void> result;
   for (const MemberNumber member : members_) {
-    const Result<Bytes> sent = co_await send(member, step, Json::object());
+    const auto sent = co_await send<SteerBackup>(member, step);
     if (!sent && result) result = sent.error();
   }
   co_return result;
@@ -94,12 +88,11 @@ awaitable<Result<std::vector<std::uint64_t>>> ClusterBackup::find_positions() {
   const Patience patience{HttpRequest{}, control_.replication() ? backup_leader_seconds : 0};
   do {
     for (const MemberNumber member : members_) {
-      const Result<Bytes> sent = co_await send(member, "positions", Json::object());
+      const auto sent = co_await send<FindBackupPositions>(member, "positions");
       if (!sent) co_return sent.error();
-      const Json body = Json::parse(*sent);
-      manifest_.term = std::max(manifest_.term, body.at("term").get<std::uint32_t>());
+      manifest_.term = std::max(manifest_.term, sent->term);
       for (LaneId lane = 0; lane < cluster::lane_count; ++lane)
-        needed[lane] = std::max(needed[lane], body.at("applied").at(lane).get<std::uint64_t>());
+        needed[lane] = std::max(needed[lane], sent->applied.at(lane));
     }
     if (std::ranges::count(needed, 0u) == 0) co_return needed;
   } while (!patience.over());
@@ -114,10 +107,10 @@ awaitable<Result<void>> ClusterBackup::take_checkpoints() {
   std::ptrdiff_t missing = cluster::lane_count;
   for (auto member = members_.begin(); member != members_.end() && missing != 0; ++member) {
     if (*member == faulty_) continue;
-    auto sending = send(*member, "checkpoint", Json{{"needed", *needed}});
-    const Result<Bytes> sent = co_await std::move(sending);
+    const BackupStep::Request request{.needed = *needed};
+    const auto sent = co_await send<MakeBackupCopy>(*member, "checkpoint", request);
     if (!sent) co_return blame(*member, sent.error());
-    BackupPart part = parse_backup_part(*member, *sent);
+    BackupPart part = backup_part_of(*member, *sent);
     for (const std::uint16_t lane : part.lanes) needed->at(lane) = 0;
     missing -= std::ssize(part.lanes);
     if (!part.lanes.empty()) manifest_.parts.push_back(std::move(part));
@@ -131,9 +124,9 @@ awaitable<Result<void>> ClusterBackup::take_retained() {
   for (const MemberNumber member : members_) {
     if (member == faulty_ || std::ranges::count(manifest_.parts, member, &BackupPart::node) != 0)
       continue;
-    const Result<Bytes> sent = co_await send(member, "retained", Json::object());
+    const auto sent = co_await send<MakeBackupCopy>(member, "retained");
     if (!sent) co_return blame(member, sent.error());
-    manifest_.parts.push_back(parse_backup_part(member, *sent));
+    manifest_.parts.push_back(backup_part_of(member, *sent));
   }
   co_return Result<void>{};
 }
@@ -150,8 +143,8 @@ awaitable<Result<void>> ClusterBackup::fetch(const BackupPart* part,
     }
     Result<Bytes> piece = Bytes{};
     if (file->bytes != 0) {
-      auto sending = send(part->node, "read", Json{{"file", file->name}, {"offset", offset}});
-      piece = co_await std::move(sending);
+      const BackupStep::Request request{.file = file->name, .offset = offset};
+      piece = co_await send<ReadBackupPiece>(part->node, "read", request);
     }
     if (!piece) co_return piece.error();
     offset += piece->size();
@@ -181,7 +174,7 @@ awaitable<Result<void>> ClusterBackup::write(std::string directory) {
         run_([path = *partial_ / part.folder()] { return backup_files::verify_copy(path); });
     const Result<void> verified = co_await std::move(verifying);
     if (verified || verified.error().code == Errc::newer) continue;  // Its own build reads it.
-    const Result<Bytes> reported = co_await send(part.node, "verify", Json::object());
+    const auto reported = co_await send<SteerBackup>(part.node, "verify");
     static_cast<void>(reported);  // The member's own pass finds the damage later.
     const Bytes text = "no backup was made; " + member_label(control_.members(), part.node) + ": " +
                        verified.error().text;

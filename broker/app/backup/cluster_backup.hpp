@@ -23,8 +23,14 @@ class ClusterBackup {
   awaitable<Result<BackupTold>> take(std::string directory);
 
  private:
-  // Returns the body of the response.
-  awaitable<Result<Bytes>> send(MemberNumber member, const char* step, Json request);
+  // Fills in the request's step and id.
+  template <class C>
+  awaitable<Result<typename C::Reply>> send(MemberNumber member, const char* step,
+                                            BackupStep::Request request);
+  template <class C>
+  awaitable<Result<typename C::Reply>> send(MemberNumber member, const char* step) {
+    return send<C>(member, step, {});
+  }
   awaitable<Result<void>> send_to_all(const char* step);
   // Returns the index that each lane must have.
   awaitable<Result<std::vector<std::uint64_t>>> find_positions();
