@@ -3,8 +3,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/all_nodes.hpp"
 #include "broker/calls/ask.hpp"
+#include "broker/calls/peer_call.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/session/context/command_obstacle.hpp"
 #include "broker/session/front/connection_values.hpp"
@@ -64,43 +64,43 @@ bool explain_queue(const ClientFacts& client, int qos, std::vector<Bytes>& reaso
   return !is_full || drops_oldest;
 }
 
-// Returns null unless the client is connected to this shard.
-Json denial_on(ShardCore& core, BytesView client_id, BytesView topic) {
+// Returns nothing unless the client is connected to this shard.
+std::optional<Bytes> denial_on(ShardCore& core, BytesView client_id, BytesView topic) {
   for (const auto& c : core.front().connections()) {
     if (c->client_id != client_id || !c->is_live()) continue;
     for (const Acl* const acl : {c->access.acl.get(), c->access.token_acl()}) {
       const AclVerdict verdict =
           acl != nullptr ? acl->check(subject_of(*c), Access::read, topic) : AclVerdict{true};
-      if (!verdict.allowed) return {{"denial", acl->explain(verdict)}};
+      if (!verdict.allowed) return acl->explain(verdict);
     }
-    return {{"denial", find_role_denial(*c, Access::read, topic)}};
+    return Bytes{find_role_denial(*c, Access::read, topic)};
   }
-  return {};
+  return std::nullopt;
 }
 
 // Returns why the ACLs keep the topic from the connected client, or an empty string.
 awaitable<std::optional<Bytes>> find_read_denial(Control* control, const ClientFacts* client,
                                                  Bytes topic) {
-  const Json call{{"op", "denial"}, {"client_id", client->client_id}, {"topic", topic}};
-  HttpResponse response = co_await answer_denial_call(control, call);
-  if (response.status != 200 && client->node != 0) {
-    response = co_await call_node(control, client->node,
-                                  make_request("POST", "/v1/internal/fleet", dump(call)));
-  }
-  if (response.status != 200) co_return std::nullopt;
-  co_return parse_json(response.body).value_or(Json{}).at("denial").get<Bytes>();
+  const FindReadDenial::Request request{client->client_id, std::move(topic)};
+  auto answer = co_await call_member<FindReadDenial>(own_call(control), 0, request);
+  if (!answer && client->node != 0)
+    answer = co_await call_member<FindReadDenial>(own_call(control), client->node, request);
+  if (!answer) co_return std::nullopt;
+  co_return std::move(answer->denial);
 }
 
 }  // namespace
 
-Answer answer_denial_call(Control* control, Json call) {
-  const Bytes client_id = call.at("client_id").get<Bytes>();
-  Question<Json> question = [client_id, topic = call.at("topic").get<Bytes>()](ShardCore& core) {
-    return denial_on(core, client_id, topic);
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature of a call.
+awaitable<Served<FindReadDenial::Reply>> FindReadDenial::serve(Call call, Request request) {
+  const std::uint16_t shard = call.control->shard_of(request.client_id);
+  Question<std::optional<Bytes>> question = [asked = std::move(request)](ShardCore& core) {
+    return denial_on(core, asked.client_id, asked.topic);
   };
-  const Json answer =
-      co_await ask<Json>(control, control->shard_of(client_id), std::move(question));
-  co_return answer.is_null() ? refuse(404, "the client is not connected here") : reply(answer);
+  std::optional<Bytes> denial = co_await ask(call.control, shard, std::move(question));
+  if (!denial) co_return std::unexpected{refuse(404, "the client is not connected here")};
+  Reply answer{std::move(*denial)};
+  co_return answer;
 }
 
 awaitable<Json> explain_delivery(Control* control, ClientFacts client, Bytes topic) {

@@ -4,6 +4,7 @@
 
 #include "broker/api/call/list_pieces.hpp"
 #include "broker/api/call/request_caller.hpp"
+#include "broker/api/clients/client_routes.hpp"
 #include "broker/api/commands/command_history.hpp"
 #include "broker/api/commands/command_routes.hpp"
 #include "broker/calls/ask.hpp"
@@ -40,6 +41,20 @@ HttpResponse reply_with(const GuardedCommand& command, unsigned status = 200) {
   Json json = listed_command_json(command);
   if (!command.reason.text.empty()) json["queued_reason"] = command.reason.text;
   return reply(json, status);
+}
+
+// Returns the text, after asking the node of the device's connection if that may help.
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
+awaitable<Bytes> complete_queued_reason(Control* control, Bytes device, QueuedReason reason) {
+  if (reason.topic_to_explain.empty()) co_return reason.text;
+  Call call = own_call(control).derive("GET", write_path({"v1", "clients", device}));
+  set_parameter(call.request, "topic", reason.topic_to_explain);
+  const HttpResponse response = co_await get_client(std::move(call));
+  const std::optional<Json> client = parse_json(response.body);
+  if (!client || !client->contains("delivery")) co_return Bytes{};
+  const Json& delivery = client->at("delivery");
+  co_return delivery.at("receives").get<bool>() ? Bytes{}
+                                                : delivery.at("reasons").back().get<Bytes>();
 }
 
 awaitable<MaybeCommand> ask_command(Control* control, Bytes device, Bytes id) {

@@ -7,11 +7,11 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/list_page.hpp"
+#include "broker/api/devices/position_list.hpp"
 #include "broker/calls/ask.hpp"
 #include "broker/calls/page_budget.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/fleet/mapping/mapping.hpp"
-#include "broker/services/devices/position_list.hpp"
 #include "broker/services/devices/tag_calls.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/session/leader/lane_parts.hpp"

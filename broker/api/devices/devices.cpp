@@ -6,11 +6,11 @@
 #include "broker/api/call/list_pieces.hpp"
 #include "broker/api/devices/device_list.hpp"
 #include "broker/api/devices/device_routes.hpp"
+#include "broker/api/devices/position_list.hpp"
 #include "broker/api/devices/unknown_names.hpp"
 #include "broker/calls/ask.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/services/commands/command_request.hpp"
-#include "broker/services/devices/position_list.hpp"
 
 namespace naru::broker {
 namespace {

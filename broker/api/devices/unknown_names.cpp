@@ -3,9 +3,7 @@
 
 #include <map>
 
-#include <nlohmann/json.hpp>
-
-#include "broker/calls/fleet_calls.hpp"
+#include "broker/calls/peer_call.hpp"
 #include "broker/fleet/device/device_state.hpp"
 #include "broker/fleet/device/path_text.hpp"
 #include "broker/fleet/device/state_expression.hpp"
@@ -246,12 +244,12 @@ std::vector<Bytes> describe_unknown(const Expected& expected, const std::set<std
   return faults;
 }
 
-LaneVisitor name_finder(Bytes pattern, const Bytes& condition_text) {
+LaneVisitor<FindNames::Reply> name_finder(Bytes pattern, const Bytes& condition_text) {
   return [pattern = std::move(pattern), expected = Expected{condition_text}](
-             ShardCore& /*core*/, LaneState& lane, Json& answer) {
+             ShardCore& /*core*/, LaneState& lane, FindNames::Reply& answer) {
     const DeviceTable& table = lane.devices();
     if (std::ranges::any_of(table.devices() | std::views::values, &DeviceSlot::has_rows))
-      answer["has_devices"] = true;
+      answer.has_devices = true;
     std::set<std::size_t> places;
     for (const auto& [id, device] : table.devices()) {
       if (places.size() == expected.places()) break;
@@ -259,16 +257,16 @@ LaneVisitor name_finder(Bytes pattern, const Bytes& condition_text) {
       expected.add_known(id, table.find({DeviceRowKind::state, id}),
                          table.find({DeviceRowKind::tags, id}), places);
     }
-    for (const std::size_t place : places) answer["names"].push_back(place);
+    answer.names.insert(answer.names.end(), places.begin(), places.end());
   };
 }
 
 }  // namespace
 
-Answer answer_names_call(Control* control, Json call) {
-  return visit_lanes(
-      control, call, {{"names", Json::array()}},
-      name_finder(call.at("pattern").get<Bytes>(), call.at("condition").get<Bytes>()));
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature of a call.
+awaitable<Served<FindNames::Reply>> FindNames::serve(Call call, Request request) {
+  return visit_lanes<Reply>(call.control, std::move(request.lanes),
+                            name_finder(std::move(request.pattern), request.condition));
 }
 
 // NOLINTBEGIN(performance-unnecessary-value-param): a coroutine keeps its arguments.
@@ -278,16 +276,15 @@ awaitable<std::vector<Bytes>> warn_of_unknown_names(Control* control, Bytes subj
   std::vector<Bytes> warnings;
   if (condition.empty()) co_return warnings;
   const Expected expected{condition};
-  const Json call{
-      {"op", "select"}, {"pattern", pattern}, {"condition", condition}, {"find_names", true}};
+  const FindNames::Request request{pattern, condition};
   std::set<std::size_t> known;
   std::size_t lane = 0;
   bool has_devices = false;
   for (; lane < cluster::lane_count && known.size() < expected.places(); ++lane) {
-    const std::optional<Json> answer = co_await call_leader(control, lane, call, answer_names_call);
-    if (!answer || !answer->contains("names")) break;
-    for (const Json& place : answer->at("names")) known.insert(place.get<std::size_t>());
-    has_devices = has_devices || answer->contains("has_devices");
+    const auto answer = co_await call_leader<FindNames>(own_call(control), lane, request);
+    if (!answer) break;
+    known.insert(answer->names.begin(), answer->names.end());
+    has_devices = has_devices || answer->has_devices.has_value();
   }
   if (lane == cluster::lane_count && !has_devices) co_return warnings;
   for (const Bytes& fault : describe_unknown(expected, known, pattern, lane == cluster::lane_count))

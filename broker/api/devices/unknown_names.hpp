@@ -12,6 +12,8 @@
 #include <set>
 
 #include "broker/calls/call.hpp"
+#include "broker/calls/lane_visit.hpp"
+#include "broker/calls/wire_fields.hpp"
 #include "broker/rules/expression.hpp"
 
 namespace naru::broker {
@@ -23,7 +25,22 @@ namespace naru::broker {
 awaitable<std::vector<Bytes>> warn_of_unknown_names(Control* control, Bytes subject,
                                                     Bytes condition, Bytes pattern);
 
-// A leader's side of it: a select with `find_names`. Release 2790be1f ignores that field.
-Answer answer_names_call(Control* control, Json call);
+// It shares its op with SelectDevices, and differs by the presence of `find_names`. Release
+// 2790be1f ignores that field, so its reply has no `names`.
+struct FindNames {
+  static constexpr BytesView op = "select";
+  struct Request {
+    Bytes pattern, condition;
+    bool find_names = true;
+    LaneList lanes{};
+    NARU_WIRE_FIELDS(Request, pattern, condition, find_names, lanes)
+  };
+  struct Reply {
+    std::vector<std::size_t> names;   // The places that some device has.
+    std::optional<bool> has_devices;  // Present only if it is true.
+    NARU_WIRE_FIELDS(Reply, names, has_devices)
+  };
+  static awaitable<Served<Reply>> serve(Call call, Request request);
+};
 
 }  // namespace naru::broker

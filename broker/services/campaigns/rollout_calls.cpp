@@ -7,6 +7,7 @@
 #include "broker/services/campaigns/campaign_progress.hpp"
 #include "broker/services/campaigns/campaign_store.hpp"
 #include "broker/services/campaigns/rollout_request.hpp"
+#include "broker/services/commands/device_calls.hpp"
 #include "broker/services/commands/queued_reason.hpp"
 
 namespace naru::broker {
@@ -26,22 +27,39 @@ void apply_place(const Campaign& campaign, std::uint64_t place, DeviceOutcome& o
 
 }  // namespace
 
-Answer answer_judge_call(Control* control, Json call) {
+void to_json(Json& json, const JudgedDevice& device) {
+  json = Json::array({device.health, device.reason, device.has_acted, device.is_online,
+                      device.awake_at, device.is_current});
+}
+
+void from_json(const Json& json, JudgedDevice& device) {
+  device.health = static_cast<RolloutHealth>(
+      std::min(json.at(0).get<std::size_t>(), rollout_health_names.size() - 1));
+  json.at(1).get_to(device.reason);
+  json.at(2).get_to(device.has_acted);
+  json.at(3).get_to(device.is_online);
+  if (json.size() < 6) return;
+  json.at(4).get_to(device.awake_at);
+  json.at(5).get_to(device.is_current);
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature of a call.
+awaitable<Served<JudgeDevices::Reply>> JudgeDevices::serve(Call call, Request request) {
+  Control* const control = call.control;
   const RolloutQuestion asked{
-      call.at("id").get<Bytes>(),
-      HealthRule::parse(call.at("healthy").get<Bytes>(),
-                        call.at("report_within_s").get<std::uint64_t>() * 1000)
-          .value(),
-      call.value("version", Bytes{}), call.value("keeps_results", false)};
-  const auto devices = call.at("devices").get<std::vector<Bytes>>();
+      request.id, HealthRule::parse(request.healthy, request.report_within_s * 1000).value(),
+      request.version.value_or(""), request.keeps_results.value_or(false)};
   std::vector<std::vector<std::pair<std::size_t, Bytes>>> by_shard(control->shards());
-  for (std::size_t place = 0; place < devices.size(); ++place)
-    by_shard[control->shard_of(devices[place])].emplace_back(place, devices[place]);
-  const auto outcomes = std::make_shared<Json>(Json::array_t(devices.size()));
+  for (std::size_t place = 0; place < request.devices.size(); ++place) {
+    auto& own = by_shard[control->shard_of(request.devices[place])];
+    own.emplace_back(place, std::move(request.devices[place]));
+  }
+  const auto answer = std::make_shared<Reply>();
+  answer->outcomes.resize(request.devices.size());
   for (std::uint16_t shard = 0; shard < control->shards(); ++shard) {
     if (by_shard[shard].empty()) continue;
-    Question<bool> question = [own = std::move(by_shard[shard]), asked, outcomes,
-                               explains = call.at("explains").get<bool>()](ShardCore& core) {
+    Question<bool> question = [own = std::move(by_shard[shard]), asked, answer,
+                               explains = request.explains](ShardCore& core) {
       using enum RolloutHealth;
       for (const auto& [place, device] : own) {
         if (core.tenure(cluster::lane_of(device)) == 0) return false;
@@ -50,52 +68,35 @@ Answer answer_judge_call(Control* control, Json call) {
           const Ledger& ledger = core.lanes().lane(cluster::lane_of(device)).ledger();
           judged.reason = find_queued_reason(core, *ledger.find(device, asked.command_id)).text;
         }
-        (*outcomes)[place] = {static_cast<unsigned>(judged.health),
-                              judged.reason,
-                              judged.has_acted,
-                              judged.is_online,
-                              judged.awake_at,
-                              judged.is_current};
+        answer->outcomes[place] = std::move(judged);
       }
       return true;
     };
     const bool is_read = co_await ask<bool>(control, shard, std::move(question));
-    if (!is_read) co_return not_committed();
+    if (!is_read) co_return std::unexpected{not_committed()};
   }
-  Json answer;
-  answer["outcomes"] = std::move(*outcomes);
-  co_return reply(answer);
+  co_return std::move(*answer);
 }
 
 awaitable<std::optional<JudgedDevices>> judge_devices(Control* control, const Campaign* campaign,
                                                       std::uint64_t first,
                                                       std::vector<Bytes> devices, Judging purpose) {
   const RolloutPlan plan = campaign->rollout ? campaign->rollout->plan : RolloutPlan{};
-  Json call{{"op", "judge"},
-            {"id", campaign->command_id()},
-            {"explains", purpose == Judging::reasons},
-            {"healthy", plan.healthy},
-            {"report_within_s", plan.report_within_s},
-            {"keeps_results", campaign->rollout && campaign->ended_at == 0}};
+  JudgeDevices::Request request{.id = campaign->command_id(),
+                                .explains = purpose == Judging::reasons,
+                                .healthy = plan.healthy,
+                                .report_within_s = plan.report_within_s,
+                                .keeps_results = campaign->rollout && campaign->ended_at == 0};
   if (purpose == Judging::candidates)
-    call["version"] = firmware_of(campaign->plan).value_or(FirmwareImage{}).version;
-  const std::optional<Json> outcomes =
-      co_await call_for_devices(control, devices, std::move(call), answer_judge_call);
-  if (!outcomes) co_return std::nullopt;
-  JudgedDevices judged;
-  for (const Json& each : *outcomes) {
-    const auto health = static_cast<RolloutHealth>(
-        std::min(each.at(0).get<std::size_t>(), rollout_health_names.size() - 1));
-    JudgedDevice device{{health, each.at(1).get<Bytes>(), each.at(2).get<bool>()},
-                        each.at(3).get<bool>()};
-    if (each.size() > 5) {
-      device.awake_at = each.at(4).get<WallMillis>();
-      device.is_current = each.at(5).get<bool>();
-    }
+    request.version = firmware_of(campaign->plan).value_or(FirmwareImage{}).version;
+  std::optional<JudgedDevices> judged =
+      co_await call_for_devices<JudgeDevices>(control, devices, std::move(request));
+  if (!judged) co_return std::nullopt;
+  std::uint64_t place = first;
+  for (JudgedDevice& device : *judged) {
     // The leader's clock may be behind this node's.
     if (device.is_online) device.awake_at = control->wall();
-    if (purpose != Judging::candidates) apply_place(*campaign, first + judged.size(), device);
-    judged.push_back(std::move(device));
+    if (purpose != Judging::candidates) apply_place(*campaign, place++, device);
   }
   co_return judged;
 }

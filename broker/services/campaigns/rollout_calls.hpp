@@ -2,10 +2,7 @@
 //
 // The lane call that judges the devices of a rollout.
 //
-//   judge: id, explains, healthy, report_within_s, devices, version, keeps_results
-//   answer: outcomes, each [health, reason, acted, online, awake_at, current]
-//
-// Release 0.5.0 knows neither of the last two members of each. Coroutines on shard 0.
+// Coroutines on shard 0.
 #pragma once
 
 #include "broker/services/campaigns/campaign.hpp"
@@ -31,6 +28,31 @@ awaitable<std::optional<std::vector<Bytes>>> find_reached_devices(Control* contr
 awaitable<std::optional<std::vector<bool>>> find_online(Control* control,
                                                         std::vector<Bytes> devices);
 
-Answer answer_judge_call(Control* control, Json call);  // A leader's side.
+// On the wire a device is [health, reason, acted, online, awake_at, current]. Release 0.5.0 knows
+// neither of the last two.
+void to_json(Json& json, const JudgedDevice& device);
+void from_json(const Json& json, JudgedDevice& device);
+
+struct JudgeDevices {
+  static constexpr BytesView op = "judge";
+  struct Request {
+    Bytes id;
+    bool explains = false;
+    Bytes healthy;
+    std::uint64_t report_within_s = 0;
+    // See RolloutQuestion. Release 0.5.0 knows neither.
+    std::optional<bool> keeps_results{};
+    std::optional<Bytes> version{};
+    LaneList lanes{};
+    std::vector<Bytes> devices{};
+    NARU_WIRE_FIELDS(Request, id, explains, healthy, report_within_s, keeps_results, version, lanes,
+                     devices)
+  };
+  struct Reply {
+    JudgedDevices outcomes;
+    NARU_WIRE_FIELDS(Reply, outcomes)
+  };
+  static awaitable<Served<Reply>> serve(Call call, Request request);
+};
 
 }  // namespace naru::broker

@@ -1,13 +1,12 @@
 // broker/services/commands/command_calls.cpp
 #include "broker/services/commands/command_calls.hpp"
 
-#include <nlohmann/json.hpp>
-
 #include "broker/calls/ask.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/mqtt/device_pattern.hpp"
 #include "broker/services/commands/command_request.hpp"
+#include "broker/services/commands/device_calls.hpp"
 #include "broker/services/devices/device_filter.hpp"
 #include "broker/session/context/device_names.hpp"
 #include "broker/session/leader/lane_commands.hpp"
@@ -19,11 +18,12 @@ namespace {
 
 constexpr std::size_t outcome_result_bytes = 1'024;
 
-LaneVisitor selector(Bytes pattern, const Bytes& condition_text) {
+LaneVisitor<SelectDevices::Reply> selector(Bytes pattern, const Bytes& condition_text) {
   DeviceFilter filter;
   if (!condition_text.empty()) filter.condition = StateCondition::parse(condition_text).value();
 
-  return [pattern = std::move(pattern), filter](ShardCore& core, LaneState& lane, Json& answer) {
+  return [pattern = std::move(pattern), filter](ShardCore& core, LaneState& lane,
+                                                SelectDevices::Reply& answer) {
     std::set<BytesView> ids;
     const auto offer = [&](BytesView id) {
       if (id.size() <= selected_id_bytes && matches_device(pattern, id)) ids.insert(id);
@@ -36,18 +36,9 @@ LaneVisitor selector(Bytes pattern, const Bytes& condition_text) {
       const BytesView owner = device_of_client(core.settings().fleet, id);
       if (owner != id && matches_device(pattern, owner)) continue;  // Its program is no second car.
       const std::optional<bool> is_selected = filter.test(core, lane.devices(), id);
-      if (!is_selected) answer["left_out"] = answer["left_out"].get<std::uint64_t>() + 1;
-      if (is_selected.value_or(false)) answer["ids"].push_back(id);
+      if (!is_selected) answer.left_out = answer.left_out.value_or(0) + 1;
+      if (is_selected.value_or(false)) answer.ids.emplace_back(id);
     }
-  };
-}
-
-LaneVisitor counter(Bytes id) {
-  return [id = std::move(id)](ShardCore& /*core*/, LaneState& lane, Json& answer) {
-    Json& totals = answer["counts"];
-    const Ledger::StateCounts counts = lane.ledger().campaign_counts(id);
-    for (std::size_t state = 0; state < counts.size(); ++state)
-      totals[state] = totals[state].get<std::uint64_t>() + counts[state];
   };
 }
 
@@ -79,7 +70,7 @@ void change_commands(ShardBatch batch, ShardCore& core, std::uint64_t request) {
   lanes.await_commits(batch.command.device, request);
 }
 
-bool read_commands(const ShardBatch& batch, ShardCore& core, Json& outcomes) {
+bool read_commands(const ShardBatch& batch, ShardCore& core, ApplyBatch::Reply& answer) {
   for (const auto& [place, device] : batch.devices) {
     const LaneId lane = cluster::lane_of(device);
     if (core.tenure(lane) == 0) return false;
@@ -92,106 +83,92 @@ bool read_commands(const ShardBatch& batch, ShardCore& core, Json& outcomes) {
       return false;
     const bool has_result =
         batch.action != CommandBatch::Action::send && row->result.size() <= outcome_result_bytes;
-    outcomes[place] = {static_cast<unsigned>(state_of(*row)), row->steps.back().at,
-                       has_result ? row->result : Bytes{}};
+    answer.outcomes[place].emplace(state_of(*row), row->steps.back().at,
+                                   has_result ? row->result : Bytes{});
   }
   return true;
 }
 
-void add_unknown_places(const ShardBatch& batch, ShardCore& core, Json& places) {
+void add_unknown_places(const ShardBatch& batch, ShardCore& core,
+                        std::vector<std::size_t>& places) {
   for (const auto& [place, device] : batch.devices) {
     LaneState& lane = core.lanes().lane(cluster::lane_of(device));
     if (!core.fleet().presence().describe(lane, device)) places.push_back(place);
   }
 }
 
-Answer answer_batch(Control* control, Json call) {
-  ShardBatch common{static_cast<CommandBatch::Action>(call.at("action").get<unsigned>()), {}, {}};
+}  // namespace
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature of a call.
+awaitable<Served<SelectDevices::Reply>> SelectDevices::serve(Call call, Request request) {
+  return visit_lanes<Reply>(call.control, std::move(request.lanes),
+                            selector(std::move(request.pattern), request.condition));
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature of a call.
+awaitable<Served<CountCommands::Reply>> CountCommands::serve(Call call, Request request) {
+  LaneVisitor<Reply> add = [id = std::move(request.id)](ShardCore& /*core*/, LaneState& lane,
+                                                        Reply& sum) {
+    const Ledger::StateCounts counts = lane.ledger().campaign_counts(id);
+    for (std::size_t state = 0; state < counts.size(); ++state) sum.counts[state] += counts[state];
+  };
+  return visit_lanes<Reply>(call.control, std::move(request.lanes), std::move(add));
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature of a call.
+awaitable<Served<ApplyBatch::Reply>> ApplyBatch::serve(Call call, Request request) {
+  Control* const control = call.control;
+  ShardBatch common{request.action, {}, {}};
   if (common.action == CommandBatch::Action::send) {
     CommandSender sender;
-    const Bytes stored = decode_base64(call.value("sender", "")).value_or("");
-    if (call.contains("sender") && !storage::decode_row(stored, sender)) co_return not_committed();
-    common.command = new_command(parse_command(call.at("request").get<Bytes>(), 0).value(), sender,
+    const Bytes stored = decode_base64(request.sender.value_or("")).value_or("");
+    if (request.sender && !storage::decode_row(stored, sender))
+      co_return std::unexpected{not_committed()};
+    common.command = new_command(parse_command(request.request.value_or(""), 0).value(), sender,
                                  control->wall(), control->store_now());
   }
-  common.command.id = call.at("id").get<Bytes>();
-  const auto devices = call.at("devices").get<std::vector<Bytes>>();
+  common.command.id = request.id;
   std::vector<ShardBatch> batches(control->shards(), common);
-  for (std::size_t i = 0; i < devices.size(); ++i)
-    batches[control->shard_of(devices[i])].devices.emplace_back(i, devices[i]);
-  const auto outcomes = std::make_shared<Json>(Json::array_t(devices.size()));
-  const auto unknown =
-      call.contains("find_unknown") ? std::make_shared<Json>(Json::array()) : nullptr;
+  for (std::size_t i = 0; i < request.devices.size(); ++i) {
+    ShardBatch& batch = batches[control->shard_of(request.devices[i])];
+    batch.devices.emplace_back(i, std::move(request.devices[i]));
+  }
+  const auto answer = std::make_shared<Reply>();
+  answer->outcomes.resize(request.devices.size());
+  if (request.find_unknown.has_value()) answer->unknown.emplace();
   for (std::uint16_t shard = 0; shard < control->shards(); ++shard) {
     const ShardBatch batch = std::move(batches[shard]);
     if (batch.devices.empty()) continue;
     if (batch.action != CommandBatch::Action::read) {
       std::function<bool(ShardCore&, std::uint64_t)> change = [batch](ShardCore& core,
-                                                                      std::uint64_t request) {
-        change_commands(batch, core, request);
+                                                                      std::uint64_t commit) {
+        change_commands(batch, core, commit);
         return true;
       };
       const bool is_committed = co_await control->commit(shard, std::move(change));
-      if (!is_committed) co_return not_committed();
+      if (!is_committed) co_return std::unexpected{not_committed()};
     }
-    Question<bool> read = [batch, outcomes, unknown](ShardCore& core) {
-      if (!read_commands(batch, core, *outcomes)) return false;
-      if (unknown) add_unknown_places(batch, core, *unknown);
+    Question<bool> read = [batch, answer](ShardCore& core) {
+      if (!read_commands(batch, core, *answer)) return false;
+      if (answer->unknown) add_unknown_places(batch, core, *answer->unknown);
       return true;
     };
     const bool is_read = co_await ask<bool>(control, shard, std::move(read));
-    if (!is_read) co_return not_committed();
+    if (!is_read) co_return std::unexpected{not_committed()};
   }
-  Json answer;
-  answer["outcomes"] = std::move(*outcomes);
-  if (unknown) answer["unknown"] = std::move(*unknown);
-  co_return reply(answer);
-}
-
-// Returns the places of the ids that are in these lanes.
-std::vector<std::size_t> places_in(std::span<const Bytes> ids, const LaneSet& lanes) {
-  std::vector<std::size_t> places;
-  for (std::size_t place = 0; place < ids.size(); ++place) {
-    if (lanes[cluster::lane_of(ids[place])]) places.push_back(place);
-  }
-  return places;
-}
-
-// Sends each leader its own devices. REQUIRES: the ids outlive the call.
-awaitable<LaneReplies> call_devices(Control* control, std::span<const Bytes> ids, Json call,
-                                    FleetHandler serve) {
-  LaneSet lanes;
-  for (const Bytes& id : ids) lanes.set(cluster::lane_of(id));
-  return call_fleet(control, lanes, std::move(call), serve, [ids](Json& body, const LaneSet& led) {
-    for (const std::size_t place : places_in(ids, led)) body["devices"].push_back(ids[place]);
-  });
-}
-
-}  // namespace
-
-Answer answer_command_call(Control* control, Json call) {
-  const auto text = [&](const char* name) { return call.at(name).get<Bytes>(); };
-  if (text("op") == "batch") return answer_batch(control, std::move(call));
-  if (text("op") == "select")
-    return visit_lanes(control, call, {{"ids", Json::array()}, {"left_out", 0u}},
-                       selector(text("pattern"), text("condition")));
-  // A node of release 0.5.0 requires `scanned`.
-  return visit_lanes(control, call, {{"counts", CommandCounts{}.by_state}, {"scanned", 0u}},
-                     counter(text("id")));
+  co_return std::move(*answer);
 }
 
 awaitable<std::optional<DeviceSelection>> select_devices(Control* control, Bytes pattern,
                                                          Bytes condition, std::size_t limit) {
-  const Json call{{"op", "select"}, {"pattern", pattern}, {"condition", condition}};
+  const SelectDevices::Request request{std::move(pattern), std::move(condition)};
   DeviceSelection selection;
   for (std::size_t lane = 0; lane < cluster::lane_count; ++lane) {
-    const std::optional<Json> answer =
-        co_await call_leader(control, lane, call, answer_command_call);
+    auto answer = co_await call_leader<SelectDevices>(own_call(control), lane, request);
     if (!answer) co_return std::nullopt;
-    for (const Json& id : answer->at("ids")) selection.ids.push_back(id.get<Bytes>());
-    if (!condition.empty())
-      selection.left_out =
-          selection.left_out.value_or(0) + answer->value("left_out", std::uint64_t{0});
+    std::ranges::move(answer->ids, std::back_inserter(selection.ids));
+    if (!request.condition.empty())
+      selection.left_out = selection.left_out.value_or(0) + answer->left_out.value_or(0);
     if (selection.ids.size() > limit) co_return selection;
   }
   std::ranges::sort(selection.ids);
@@ -199,46 +176,25 @@ awaitable<std::optional<DeviceSelection>> select_devices(Control* control, Bytes
 }
 
 awaitable<CommandCounts> count_commands(Control* control, Bytes id) {
-  const Json call{{"op", "count"}, {"id", id}};
-  auto calling = call_fleet(control, ~LaneSet{}, call, answer_command_call);
-  const LaneReplies replies = co_await std::move(calling);
+  const CountCommands::Request request{std::move(id)};
+  const auto replies = co_await call_leaders<CountCommands>(own_call(control), ~LaneSet{}, request);
   CommandCounts counts{.gaps = replies.gaps};
-  for (const Json& answer : replies.bodies()) {
+  for (const auto& part : replies.parts) {
     for (std::size_t state = 0; state < command_state_count; ++state)
-      counts.by_state[state] += answer.at("counts").at(state).get<std::uint64_t>();
+      counts.by_state[state] += part.reply.counts[state];
   }
   co_return counts;
 }
 
-awaitable<std::optional<Json>> call_for_devices(Control* control, std::span<const Bytes> ids,
-                                                Json call, FleetHandler serve) {
-  const LaneReplies replies = co_await call_devices(control, ids, std::move(call), serve);
-  if (replies.gaps.lanes.any()) co_return std::nullopt;
-  Json outcomes = Json::array_t(ids.size());
-  for (const LaneReplies::Part& part : replies.parts) {
-    Json answer = part.json();
-    std::size_t i = 0;
-    for (const std::size_t place : places_in(ids, part.lanes))
-      outcomes[place] = std::move(answer.at("outcomes").at(i++));
-  }
-  co_return std::optional<Json>{std::in_place, std::move(outcomes)};
-}
-
 awaitable<std::optional<CommandOutcomes>> apply_batch(Control* control, CommandBatch batch) {
-  Json call{{"op", "batch"},
-            {"action", static_cast<unsigned>(batch.action)},
-            {"id", batch.id},
-            {"request", batch.request}};
-  if (!batch.sender.name.empty()) call["sender"] = encode_base64(storage::encode_row(batch.sender));
-  const std::optional<Json> answers =
-      co_await call_for_devices(control, batch.devices, std::move(call), answer_batch);
+  ApplyBatch::Request request{batch.action, std::move(batch.id), std::move(batch.request)};
+  if (!batch.sender.name.empty()) request.sender = encode_base64(storage::encode_row(batch.sender));
+  auto answers = co_await call_for_devices<ApplyBatch>(control, batch.devices, std::move(request));
   if (!answers) co_return std::nullopt;
   CommandOutcomes outcomes;
-  for (const Json& each : *answers) {
+  for (auto& each : *answers) {
     auto& outcome = outcomes.emplace_back();
-    if (each.is_null()) continue;
-    outcome = {static_cast<CommandState>(each.at(0).get<unsigned>()), each.at(1).get<WallMillis>(),
-               each.at(2).get<Bytes>()};
+    if (each) outcome = std::make_from_tuple<CommandOutcome>(std::move(*each));
   }
   co_return outcomes;
 }
@@ -246,21 +202,16 @@ awaitable<std::optional<CommandOutcomes>> apply_batch(Control* control, CommandB
 awaitable<std::optional<std::vector<Bytes>>> find_unknown_devices(Control* control,
                                                                   std::vector<Bytes> ids) {
   constexpr std::size_t ids_per_call = 2'000;
-  const Json call{{"op", "batch"},
-                  {"action", static_cast<unsigned>(CommandBatch::Action::read)},
-                  {"id", ""},
-                  {"find_unknown", true}};
+  const ApplyBatch::Request request{.find_unknown = true};
   std::vector<Bytes> unknown;
   for (std::size_t first = 0; first < ids.size(); first += ids_per_call) {
     const auto some = std::span{ids}.subspan(first, std::min(ids_per_call, ids.size() - first));
-    const LaneReplies replies = co_await call_devices(control, some, call, answer_batch);
+    const auto replies = co_await call_device_leaders<ApplyBatch>(control, some, request);
     if (replies.gaps.lanes.any()) co_return std::nullopt;
-    for (const LaneReplies::Part& part : replies.parts) {
-      const Json answer = part.json();
-      if (!answer.contains("unknown")) co_return std::nullopt;
+    for (const auto& part : replies.parts) {
+      if (!part.reply.unknown) co_return std::nullopt;
       const std::vector<std::size_t> places = places_in(some, part.lanes);
-      for (const Json& place : answer.at("unknown"))
-        unknown.push_back(some[places.at(place.get<std::size_t>())]);
+      for (const std::size_t place : *part.reply.unknown) unknown.push_back(some[places.at(place)]);
     }
   }
   std::ranges::sort(unknown);

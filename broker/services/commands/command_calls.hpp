@@ -3,16 +3,15 @@
 // Calls about the commands of many devices. One that returns nothing has not reached all its lanes,
 // and may have taken effect in part.
 //
-//   op       request                                 answer
-//   select   pattern, condition                      ids, left_out (not from release 0.5.0)
-//   count    id                                      counts by state, scanned
-//   batch    action, id, request, devices, sender    outcomes: null or [state, at, result] each
-//
-// A batch with `find_unknown` also gets `unknown`: the places of the ids that are no known device.
-// Release 2269cbe4 ignores that field. Coroutines on shard 0.
+// Coroutines on shard 0.
 #pragma once
 
-#include "broker/calls/fleet_calls.hpp"
+#include <array>
+#include <tuple>
+
+#include "broker/calls/lane_calls.hpp"
+#include "broker/calls/lane_visit.hpp"
+#include "broker/calls/wire_fields.hpp"
 #include "broker/session/command/campaign_row.hpp"
 #include "broker/session/command/command_sender.hpp"
 
@@ -56,16 +55,62 @@ using CommandOutcomes = std::vector<std::optional<CommandOutcome>>;
 // Returns the committed commands after the action.
 awaitable<std::optional<CommandOutcomes>> apply_batch(Control* control, CommandBatch batch);
 
-// Sends each leader the call with its own `devices`, and returns their `outcomes` in the order of
-// the ids. REQUIRES: the ids outlive the call.
-awaitable<std::optional<Json>> call_for_devices(Control* control, std::span<const Bytes> ids,
-                                                Json call, FleetHandler serve);
-
 // Returns those of the ids that are no known device, sorted.
 awaitable<std::optional<std::vector<Bytes>>> find_unknown_devices(Control* control,
                                                                   std::vector<Bytes> ids);
 
-// A leader's side of these calls.
-Answer answer_command_call(Control* control, Json call);
+// ---- the calls between nodes
+
+struct SelectDevices {
+  static constexpr BytesView op = "select";
+  struct Request {
+    Bytes pattern, condition;
+    LaneList lanes{};
+    NARU_WIRE_FIELDS(Request, pattern, condition, lanes)
+  };
+  struct Reply {
+    std::vector<Bytes> ids;
+    std::optional<std::uint64_t> left_out;  // Release 0.5.0 does not count them.
+    NARU_WIRE_FIELDS(Reply, ids, left_out)
+  };
+  static awaitable<Served<Reply>> serve(Call call, Request request);
+};
+
+struct CountCommands {
+  static constexpr BytesView op = "count";
+  struct Request {
+    Bytes id;
+    LaneList lanes{};
+    NARU_WIRE_FIELDS(Request, id, lanes)
+  };
+  struct Reply {
+    std::array<std::uint64_t, command_state_count> counts{};
+    std::uint64_t scanned = 0;  // Unused, but release 0.5.0 requires it.
+    NARU_WIRE_FIELDS(Reply, counts, scanned)
+  };
+  static awaitable<Served<Reply>> serve(Call call, Request request);
+};
+
+struct ApplyBatch {
+  static constexpr BytesView op = "batch";
+  struct Request {
+    CommandBatch::Action action = CommandBatch::Action::read;
+    Bytes id{};
+    std::optional<Bytes> request{};
+    std::optional<Bytes> sender{};       // The row of a CommandSender, in base64.
+    std::optional<bool> find_unknown{};  // Release 2269cbe4 ignores it.
+    LaneList lanes{};
+    std::vector<Bytes> devices{};
+    NARU_WIRE_FIELDS(Request, action, id, request, sender, find_unknown, lanes, devices)
+  };
+  struct Reply {
+    // The members of each CommandOutcome.
+    std::vector<std::optional<std::tuple<CommandState, WallMillis, Bytes>>> outcomes;
+    // With `find_unknown`: the places of the ids that are no known device.
+    std::optional<std::vector<std::size_t>> unknown;
+    NARU_WIRE_FIELDS(Reply, outcomes, unknown)
+  };
+  static awaitable<Served<Reply>> serve(Call call, Request request);
+};
 
 }  // namespace naru::broker

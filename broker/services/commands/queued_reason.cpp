@@ -1,9 +1,6 @@
 // broker/services/commands/queued_reason.cpp
 #include "broker/services/commands/queued_reason.hpp"
 
-#include <nlohmann/json.hpp>
-
-#include "broker/api/clients/client_routes.hpp"
 #include "broker/fleet/aws_iot/job_documents.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/fleet/mapping/mapping.hpp"
@@ -147,19 +144,6 @@ QueuedReason find_queued_reason(ShardCore& core, const CommandRow& command) {
   }
   if (!settings.fleet.aws_iot || !is_subscribed) reason.topic_to_explain = topic;
   return reason;
-}
-
-// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
-awaitable<Bytes> complete_queued_reason(Control* control, Bytes device, QueuedReason reason) {
-  if (reason.topic_to_explain.empty()) co_return reason.text;
-  Call call = Call{control, {}}.derive("GET", write_path({"v1", "clients", device}));
-  set_parameter(call.request, "topic", reason.topic_to_explain);
-  const HttpResponse response = co_await get_client(std::move(call));
-  const std::optional<Json> client = parse_json(response.body);
-  if (!client || !client->contains("delivery")) co_return Bytes{};
-  const Json& delivery = client->at("delivery");
-  co_return delivery.at("receives").get<bool>() ? Bytes{}
-                                                : delivery.at("reasons").back().get<Bytes>();
 }
 
 }  // namespace naru::broker

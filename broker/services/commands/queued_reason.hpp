@@ -16,8 +16,6 @@ struct QueuedReason {
 
 // Runs on the shard that leads the command's lane.
 QueuedReason find_queued_reason(ShardCore& core, const storage::CommandRow& command);
-// Returns the text, after asking the node of the device's connection if that may help.
-awaitable<Bytes> complete_queued_reason(Control* control, Bytes device, QueuedReason reason);
 
 // Returns a sentence if the command can be an AWS IoT job, and AWS would not accept its id. Such an
 // id is not refused, because it suits all other devices.

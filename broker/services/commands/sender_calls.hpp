@@ -50,7 +50,32 @@ struct SparedCommands {
 awaitable<SentCounts> count_sent_commands(Control* control, SenderFilter sender, bool cancels,
                                           SparedCommands spared = {});
 
-// A leader's side of both calls.
-Answer answer_sender_call(Control* control, Json call);
+// The call between nodes for both functions. The action decides which members are present.
+struct VisitSent {
+  static constexpr BytesView op = "sender";
+  struct Request {
+    Bytes action;  // "list", "count" or "cancel".
+    Bytes name, token_id;
+    // To list.
+    std::optional<bool> open{};
+    std::optional<Bytes> after{};
+    std::optional<std::size_t> limit{};
+    // To count or cancel. Release 0.5.0 knows neither.
+    std::optional<std::vector<Bytes>> spared{};
+    std::optional<bool> only_paused{};
+    LaneList lanes{};
+    NARU_WIRE_FIELDS(Request, action, name, token_id, open, after, limit, spared, only_paused,
+                     lanes)
+  };
+  struct Reply {
+    // Of a list: the position and the JSON of each command. `more` is present only if it is true.
+    std::optional<std::vector<std::pair<Bytes, Bytes>>> commands{};
+    std::optional<bool> more{};
+    // Of the other actions.
+    std::optional<std::uint64_t> open{}, cancelled{}, kept{};
+    NARU_WIRE_FIELDS(Reply, commands, more, open, cancelled, kept)
+  };
+  static awaitable<Served<Reply>> serve(Call call, Request request);
+};
 
 }  // namespace naru::broker

@@ -4,7 +4,6 @@
 #include "broker/calls/ask.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/fleet/device/tag_change.hpp"
-#include "broker/services/devices/position_list.hpp"
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/saved_text.hpp"
 
@@ -38,6 +37,11 @@ Bytes search_form(BytesView text) {
 }
 
 }  // namespace
+
+FixFilter committed_fixes(const DeviceTable& devices, BytesView device) {
+  return FixFilter::decode(devices.find({DeviceRowKind::last_fix, device}),
+                           devices.find({DeviceRowKind::fix_doubt, device}));
+}
 
 bool contains_in_any_case(BytesView text, BytesView part) {
   return part.empty() || !std::ranges::search(text, part, {}, lower_letter, lower_letter).empty();

@@ -7,6 +7,7 @@
 
 #include "broker/calls/call.hpp"
 #include "broker/fleet/device/device_tags.hpp"
+#include "broker/fleet/device/fix_filter.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/shard/shard_core.hpp"
 
@@ -28,6 +29,8 @@ struct DeviceFilter {
     return test(core, devices, device).value_or(false);
   }
 };
+
+FixFilter committed_fixes(const DeviceTable& devices, BytesView device);
 
 inline constexpr std::size_t search_bytes_max = 64;
 bool contains_in_any_case(BytesView text, BytesView part);

@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/calls/control.hpp"
-#include "broker/calls/fleet_calls.hpp"
+#include "broker/calls/peer_call.hpp"
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/csv_table.hpp"
@@ -16,39 +16,14 @@ constexpr std::size_t tag_batch_devices = 128;  // Keeps a unit and a peer's req
 
 using SheetRows = std::span<const TagSheet::Row* const>;
 
-Json tags_call(const TagSheet& sheet, SheetRows rows, bool is_dry_run, std::size_t reserved) {
-  Json call{
-      {"op", "tags"}, {"dry_run", is_dry_run}, {"reserved", reserved}, {"keys", sheet.columns}};
-  Json& list = call["rows"];
-  for (const TagSheet::Row* const row : rows)
-    list.push_back(Json::array({row->device, row->cells}));
-  return call;
-}
-
-TagBatch batch_in_call(const Json& call) {
-  TagBatch batch{{}, call.at("dry_run").get<bool>(), call.at("reserved").get<std::size_t>()};
-  TagSheet sheet;
-  sheet.columns = call.at("keys").get<CsvRecord>();
-  for (const Json& row : call.at("rows"))
-    batch.changes.push_back(
-        sheet.change_of({0, row.at(0).get<Bytes>(), row.at(1).get<CsvRecord>()}));
-  return batch;
-}
-
-Json tag_verdict_json(const TagVerdict& verdict) {
-  return {{"status", verdict.status},   {"text", verdict.text},   {"place", verdict.place},
-          {"changed", verdict.changed}, {"added", verdict.added}, {"unknown", verdict.unknown}};
-}
-
-void add_tag_verdict(const Json& answer, SheetRows rows, TagVerdict& total) {
-  const auto number = [&](const char* name) { return answer.at(name).get<std::size_t>(); };
-  total.changed += number("changed");
-  total.added += number("added");
-  total.unknown += number("unknown");
-  total.status = answer.at("status").get<unsigned>();
+void add_tag_verdict(const ApplyTags::Reply& answer, SheetRows rows, TagVerdict& total) {
+  total.changed += answer.changed;
+  total.added += answer.added;
+  total.unknown += answer.unknown;
+  total.status = answer.status;
   if (total.status == 200) return;
-  const std::size_t line = rows[std::min(number("place"), rows.size() - 1)]->line;
-  total.text = "line " + std::to_string(line) + ": " + answer.at("text").get<Bytes>();
+  const std::size_t line = rows[std::min(answer.place, rows.size() - 1)]->line;
+  total.text = "line " + std::to_string(line) + ": " + answer.text;
 }
 
 }  // namespace
@@ -84,8 +59,11 @@ awaitable<std::optional<TagVerdict>> apply_tag_sheet(Control* control, const Tag
       const SheetRows rows = rest.first(std::min(rest.size(), tag_batch_devices));
       rest = rest.subspan(rows.size());
       const std::size_t reserved = is_dry_run ? total.added - added_elsewhere : 0;
-      const std::optional<Json> answer = co_await call_leader(
-          control, lane, tags_call(*sheet, rows, is_dry_run, reserved), answer_tags_call);
+      ApplyTags::Request request{is_dry_run, reserved, sheet->columns};
+      for (const TagSheet::Row* const row : rows)
+        request.rows.emplace_back(row->device, row->cells);
+      const auto answer =
+          co_await call_leader<ApplyTags>(own_call(control), lane, std::move(request));
       if (!answer) co_return std::nullopt;
       add_tag_verdict(*answer, rows, total);
     }
@@ -94,9 +72,17 @@ awaitable<std::optional<TagVerdict>> apply_tag_sheet(Control* control, const Tag
 }
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine keeps its arguments.
-Answer answer_tags_call(Control* control, Json call) {
-  const std::optional<TagVerdict> verdict = co_await commit_tags(control, batch_in_call(call));
-  co_return verdict ? reply(tag_verdict_json(*verdict)) : not_committed();
+awaitable<Served<ApplyTags::Reply>> ApplyTags::serve(Call call, Request request) {
+  TagBatch batch{{}, request.dry_run, request.reserved};
+  TagSheet sheet;
+  sheet.columns = std::move(request.keys);
+  for (auto& [device, cells] : request.rows)
+    batch.changes.push_back(sheet.change_of({0, std::move(device), std::move(cells)}));
+  const std::optional<TagVerdict> verdict = co_await commit_tags(call.control, std::move(batch));
+  if (!verdict) co_return std::unexpected{not_committed()};
+  Reply answer{verdict->status,  verdict->text,  verdict->place,
+               verdict->changed, verdict->added, verdict->unknown};
+  co_return answer;
 }
 
 }  // namespace naru::broker

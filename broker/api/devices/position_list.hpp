@@ -1,4 +1,4 @@
-// broker/services/devices/position_list.hpp
+// broker/api/devices/position_list.hpp
 //
 // Lists the last positions of a shard's devices, and joins the pages of shards and nodes.
 //
@@ -8,7 +8,6 @@
 // position_page() runs on a shard. The rest is pure.
 #pragma once
 
-#include "broker/fleet/device/fix_filter.hpp"
 #include "broker/net/http/reply.hpp"
 #include "broker/services/devices/device_filter.hpp"
 #include "broker/shard/shard_core.hpp"
@@ -17,7 +16,6 @@ namespace naru::broker {
 
 // Returns {"lat": ..., "lon": ..., "at": ...}, or null if the device has reported no position.
 Json position_json(const DeviceTable& devices, BytesView device, WallMillis now);
-FixFilter committed_fixes(const DeviceTable& devices, BytesView device);
 
 // Starts at `first_lane`, and ends with the lane in which it has read `documents` state documents.
 Json position_page(ShardCore& core, const DeviceFilter& filter, std::size_t first_lane,

@@ -1,5 +1,5 @@
-// broker/services/devices/position_list.cpp
-#include "broker/services/devices/position_list.hpp"
+// broker/api/devices/position_list.cpp
+#include "broker/api/devices/position_list.hpp"
 
 #include <algorithm>
 #include <array>
@@ -71,11 +71,6 @@ Json describe_position(const DeviceTable& devices, BytesView device, WallMillis 
 }
 
 }  // namespace
-
-FixFilter committed_fixes(const DeviceTable& devices, BytesView device) {
-  return FixFilter::decode(devices.find({DeviceRowKind::last_fix, device}),
-                           devices.find({DeviceRowKind::fix_doubt, device}));
-}
 
 Json position_json(const DeviceTable& devices, BytesView device, WallMillis now) {
   return describe_position(devices, device, now, Motion::left_out);
