@@ -13,6 +13,5 @@ Answer remove_identity(Call call);
 Answer list_templates(Call call);
 Answer put_template(Call call);
 Answer delete_template(Call call);
-Answer enroll_device(Call call);
 
 }  // namespace naru::broker

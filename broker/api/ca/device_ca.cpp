@@ -5,17 +5,11 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/ca/ca_routes.hpp"
-#include "broker/api/devices/device_routes.hpp"
-#include "broker/calls/ask.hpp"
 #include "broker/calls/control.hpp"
-#include "broker/calls/lane_calls.hpp"
 #include "broker/net/http/json_fields.hpp"
 #include "broker/records/record_calls.hpp"
 #include "broker/services/provisioning/ca_records.hpp"
 #include "broker/services/set/service_set.hpp"
-#include "broker/session/command/command_grant.hpp"
-#include "broker/session/context/device_names.hpp"
-#include "broker/shard/shard_core.hpp"
 #include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"
 #include "broker/text/json/exact_json.hpp"
@@ -103,17 +97,26 @@ Result<SignedCertificate> obtain_certificate(const DeviceRegistry& registry, con
   return registry.authority().issue(name, wanted.csr, now, lifetime);
 }
 
-// `is_known` is set if a device or a user with a password has this name.
-Result<void> enroll_identity(const DeviceRegistry& registry, const DeviceCredential& requester,
-                             const RegisteredCertificate& certificate, bool is_known,
-                             std::optional<DeviceIdentity>& identity) {
-  if (!requester.is_active) return Error{Errc::refused, "the credential has been revoked"};
-  if (!identity && (is_known || requester.kind != DeviceCredential::Kind::claim)) {
-    return Error{Errc::busy, "there is already a device with this name"};
-  }
-  if (identity) return identity->enroll(requester, certificate);
-  identity = DeviceIdentity{false, registry.template_of(requester.name), {certificate}};
-  return {};
+// A CaEdit that also fills in the body of the response.
+template <class Record>
+using AnsweringEdit = std::function<Result<void>(std::optional<Record>& record, Json& answer)>;
+using IdentityEdit = AnsweringEdit<DeviceIdentity>;
+using TemplateEdit = AnsweringEdit<Bytes>;
+
+// `apply` is change_identity or change_template.
+template <class Record>
+Answer answer_ca_change(awaitable<Served<ChangedRecord>> (*apply)(Call, CaChange, CaEdit<Record>),
+                        Call call, CaChange change, AnsweringEdit<Record> edit,
+                        unsigned status = 200) {
+  Json answer = Json::object();
+  CaEdit<Record> fill = [&edit, &answer](std::optional<Record>& record) {
+    return edit(record, answer);
+  };
+  Served<ChangedRecord> changed =
+      co_await apply(std::move(call), std::move(change), std::move(fill));
+  if (!changed) co_return std::move(changed.error());
+  changed->add_missing_to(answer);
+  co_return reply(answer, status);
 }
 
 }  // namespace
@@ -172,7 +175,7 @@ Answer issue_certificate(Call call) {
     if (!made->private_key_pem.empty()) answer["private_key"] = made->private_key_pem;
     return {};
   };
-  return change_identity(std::move(call), {name, 201}, std::move(edit));
+  return answer_ca_change(change_identity, std::move(call), {name}, std::move(edit), 201);
 }
 
 // DELETE /v1/ca/identities/NAME/certificates[/ID]
@@ -190,7 +193,8 @@ Answer revoke_certificates(Call call) {
     answer = {{"name", name}, {"revoked", ids}};
     return {};
   };
-  return change_identity(std::move(call), {name, 200, true}, std::move(edit));
+  return answer_ca_change(change_identity, std::move(call), {.name = name, .is_urgent = true},
+                          std::move(edit));
 }
 
 // POST /v1/ca/identities/NAME/token
@@ -211,7 +215,7 @@ Answer create_enrollment_token(Call call) {
     answer = {{"name", name}, {"token", secret}, {"expires_at", expires_at}};
     return {};
   };
-  return change_identity(std::move(call), {name, 201}, std::move(edit));
+  return answer_ca_change(change_identity, std::move(call), {name}, std::move(edit), 201);
 }
 
 // DELETE /v1/ca/identities/NAME
@@ -225,7 +229,7 @@ Answer remove_identity(Call call) {
     answer = {{"name", name}, {"deleted", true}};
     return {};
   };
-  return change_identity(std::move(call), {name}, std::move(edit));
+  return answer_ca_change(change_identity, std::move(call), {name}, std::move(edit));
 }
 
 // GET /v1/ca/templates
@@ -246,8 +250,8 @@ Answer put_template(Call call) {
   const Bytes name = call.request.path[3];
   const auto if_version = parse_if_version(call.request.query);
   if (!if_version) return answer_at_once(refuse(if_version.error()));
-  RecordEdit edit = [name, body = call.request.body, has_version = if_version->has_value()](
-                        std::optional<Bytes>& value, Json& answer) -> Result<void> {
+  TemplateEdit edit = [name, body = call.request.body, has_version = if_version->has_value()](
+                          std::optional<Bytes>& value, Json& answer) -> Result<void> {
     if (const auto checked = check_ca_name(name); !checked) return checked.error();
     Json json = parse_json(body).value_or(Json{});
     if (json.is_object() && json.value("name", Json{}) == Json(name)) json.erase("name");
@@ -259,16 +263,16 @@ Answer put_template(Call call) {
     answer = listed_template({name, 0, text});
     return {};
   };
-  return change_ca_record(std::move(call), template_kind, {.name = name, .if_version = *if_version},
-                          std::move(edit));
+  return answer_ca_change(change_template, std::move(call),
+                          {.name = name, .if_version = *if_version}, std::move(edit));
 }
 
 // DELETE /v1/ca/templates/NAME
 Answer delete_template(Call call) {
   if (call.services->registry == nullptr) return refuse_without_ca();
   const Bytes name = call.request.path[3];
-  RecordEdit edit = [registry = call.services->registry, name](std::optional<Bytes>& value,
-                                                               Json& answer) -> Result<void> {
+  TemplateEdit edit = [registry = call.services->registry, name](std::optional<Bytes>& value,
+                                                                 Json& answer) -> Result<void> {
     if (!value) return Error{Errc::not_found, "there is no template '" + name.substr(0, 80) + "'"};
     if (const std::size_t users = registry->count_users(name); users != 0) {
       return Error{Errc::busy, "the template is in use by " + std::to_string(users) +
@@ -278,42 +282,7 @@ Answer delete_template(Call call) {
     answer = {{"name", name}, {"deleted", true}};
     return {};
   };
-  return change_ca_record(std::move(call), template_kind, {name}, std::move(edit));
-}
-
-// POST /v1/internal/ca/enroll: registers a certificate that a node has signed for its client.
-Answer enroll_device(Call call) {
-  if (call.services->registry == nullptr)
-    co_return refuse(503, "the node with the device registry has no device_ca");
-  JsonFields fields{call.request.body, "credential name certificate", {}};
-  const Bytes credential = fields.text("credential").value_or("");
-  const Bytes name = fields.text("name").value_or("");
-  const auto certificate = decode_certificate(fields.text("certificate").value_or(""));
-  if (fields.error() || !certificate || name.empty()) co_return refuse(400, "invalid registration");
-  Answer asking =
-      call_lane(call.derive("GET", write_path({"v1", "devices", name})), name, get_device);
-  const HttpResponse device = co_await std::move(asking);
-  if (device.status != 200 && device.status != 404) co_return device;
-  // A claim must not become another device's program, or a user that may send commands.
-  Question<bool> question = [name](ShardCore& core) {
-    const FleetSettings& fleet = core.settings().fleet;
-    return strip_program_suffix(fleet, name) != name ||
-           (fleet.command_grants && fleet.command_grants->has_user(name));
-  };
-  const bool is_reserved = co_await ask<bool>(call.control, 0, std::move(question));
-  const bool is_known = device.status == 200 || call.control->has_user(name) || is_reserved;
-  IdentityEdit edit = [registry = call.services->registry, credential, name,
-                       certificate = *certificate,
-                       is_known](std::optional<DeviceIdentity>& identity, Json& /*answer*/) {
-    DeviceCredential requester = registry->find(credential);
-    // The credential may have been registered for another name since the request was checked.
-    if (requester.kind != DeviceCredential::Kind::claim && requester.name != name) requester = {};
-    return enroll_identity(*registry, requester, certificate, is_known, identity);
-  };
-  CaChange change{name};
-  HttpResponse response =
-      co_await change_identity(std::move(call), std::move(change), std::move(edit));
-  co_return response;
+  return answer_ca_change(change_template, std::move(call), {name}, std::move(edit));
 }
 
 }  // namespace naru::broker

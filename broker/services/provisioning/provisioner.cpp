@@ -3,9 +3,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/ca/ca_routes.hpp"
 #include "broker/calls/control.hpp"
-#include "broker/calls/lane_calls.hpp"
+#include "broker/calls/peer_call.hpp"
+#include "broker/services/provisioning/enroll_device.hpp"
 #include "broker/session/leader/record_set.hpp"
 #include "storage/base/log.hpp"
 
@@ -83,14 +83,19 @@ std::optional<ProvisioningError> Provisioner::prepare(const ProvisioningRequest&
   return std::nullopt;
 }
 
-awaitable<HttpResponse> Provisioner::call_leader(Bytes body) {
-  Call call{.control = &control_,
-            .request = make_request("POST", "/v1/internal/ca/enroll", std::move(body)),
-            .mirror = &mirror_,
-            .registry = &registry_};
-  const Patience patience{[this] { return is_stopped_; }, registration_wait_s};
-  call.request.abandoned = [patience] { return patience.over(); };
-  return call_lane(std::move(call), Bytes{RecordSet::key}, enroll_device);
+awaitable<std::optional<ProvisioningError>> Provisioner::register_certificate(const Plan* plan,
+                                                                              Bytes credential) {
+  Call call{.control = &control_, .mirror = &mirror_, .services = &services_};
+  call.request.abandoned = [this] { return is_stopped_; };
+  EnrollDevice::Request request{std::move(credential), plan->name,
+                                encode_certificate(plan->certificate)};
+  Bytes key{RecordSet::key};
+  ++pending_;
+  const auto enrolled = co_await call_owner<EnrollDevice>(std::move(call), std::move(key),
+                                                          std::move(request), registration_wait_s);
+  --pending_;
+  if (enrolled) co_return std::nullopt;
+  co_return ProvisioningError{enrolled.error().status, reason_of(enrolled.error())};
 }
 
 Json Provisioner::success_of(const Plan& plan) const {
@@ -122,17 +127,8 @@ awaitable<ProvisioningResponse> Provisioner::answer(ProvisioningRequest request)
   if (const auto error = prepare(request, plan))
     co_return reject_provisioning(request.topic, *error);
   if (plan.call.kind != CallKind::aws_create) {
-    const Json registration{{"credential", request.credential},
-                            {"name", plan.name},
-                            {"certificate", encode_certificate(plan.certificate)}};
-    ++pending_;
-    const HttpResponse response = co_await call_leader(dump(registration));
-    --pending_;
-    if (response.status != 200) {
-      const Json refusal = parse_json(response.body).value_or(Json::object());
-      const ProvisioningError error{response.status, refusal.value("error", Bytes{})};
-      co_return reject_provisioning(request.topic, error);
-    }
+    const auto error = co_await register_certificate(&plan, request.credential);
+    if (error) co_return reject_provisioning(request.topic, *error);
     log(Severity::notice, "device_provisioned",
         {{"device", plan.name}, {"certificate", plan.certificate.id}, {"by", plan.requester.name}});
   }

@@ -10,6 +10,7 @@
 #include "broker/calls/call.hpp"
 #include "broker/services/provisioning/device_registry.hpp"
 #include "broker/services/provisioning/provisioning_messages.hpp"
+#include "broker/services/set/service_set.hpp"
 #include "storage/base/recent_map.hpp"
 #include "storage/base/token_bucket.hpp"
 
@@ -21,8 +22,9 @@ class Provisioner {
   // Requests a second. Many devices share a claim.
   static constexpr TokenBucket::Rate claim_rate = 50, device_rate = 5;
 
-  Provisioner(Control& control, const DeviceRegistry& registry, RecordMirror& mirror)
-      : control_(control), registry_(registry), mirror_(mirror) {}
+  // REQUIRES: services.registry is set.
+  Provisioner(Control& control, RecordMirror& mirror, const ServiceSet& services)
+      : control_(control), mirror_(mirror), services_(services), registry_(*services.registry) {}
 
   awaitable<ProvisioningResponse> answer(ProvisioningRequest request);
   void stop() { is_stopped_ = true; }
@@ -41,12 +43,14 @@ class Provisioner {
   std::optional<ProvisioningError> prepare(const ProvisioningRequest& request, Plan& plan);
   std::optional<ProvisioningError> choose_name(Plan& plan) const;
   bool is_within_rate(const DeviceCredential& requester);
-  awaitable<HttpResponse> call_leader(Bytes body);
+  awaitable<std::optional<ProvisioningError>> register_certificate(const Plan* plan,
+                                                                   Bytes credential);
   Json success_of(const Plan& plan) const;
 
   Control& control_;
-  const DeviceRegistry& registry_;
   RecordMirror& mirror_;
+  const ServiceSet& services_;
+  const DeviceRegistry& registry_;
   RecentMap<Bytes, std::optional<TokenBucket>> rates_{4'096};  // By name.
   std::size_t pending_ = 0;
   bool is_stopped_ = false;
