@@ -9,12 +9,12 @@
 #include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/api/cluster/memory_users.hpp"
 #include "broker/api/cluster/nodes.hpp"
-#include "broker/api/sinks/sink_json.hpp"
 #include "broker/api/streams/unread_letters.hpp"
 #include "broker/calls/ask.hpp"
 #include "broker/calls/drain_facts.hpp"
 #include "broker/services/metrics/counters.hpp"
 #include "broker/services/metrics/scrape.hpp"
+#include "broker/services/sinks/sink_json.hpp"
 #include "broker/services/streams/lane_tally.hpp"
 #include "broker/shard/shard_core.hpp"
 

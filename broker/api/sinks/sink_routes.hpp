@@ -10,7 +10,6 @@ Answer list_sinks(Call call);
 Answer test_sink(Call call);
 Answer pause_sink(Call call);
 Answer resume_sink(Call call);
-Answer store_sink_pause(Call call);
 Json merge_sinks(const std::vector<Json>& parts, const Query& query);
 Answer rewind_sink(Call call);
 

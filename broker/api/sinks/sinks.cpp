@@ -2,41 +2,19 @@
 
 #include <algorithm>
 #include <array>
-#include <numeric>
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/sinks/sink_json.hpp"
 #include "broker/api/sinks/sink_routes.hpp"
 #include "broker/calls/all_nodes.hpp"
-#include "broker/calls/ask.hpp"
-#include "broker/calls/lane_calls.hpp"
-#include "broker/records/record_calls.hpp"
-#include "broker/records/record_mirror.hpp"
-#include "broker/session/leader/lane_streams.hpp"
-#include "broker/shard/shard_core.hpp"
+#include "broker/calls/peer_call.hpp"
+#include "broker/services/sinks/sink_json.hpp"
+#include "broker/services/sinks/sink_pause.hpp"
+#include "broker/session/leader/record_set.hpp"
 
 namespace naru::broker {
 
 namespace {
-
-Json sink_json(const SinkFacts& sink, WallMillis now) {
-  Json json;
-  json["name"] = sink.name;
-  json["kind"] = sink.kind;
-  json["from"] = sink.stream;
-  json["target"] = sink.target;
-  json["state"] = name(sink.state);
-  json["since_s"] = sink.since.count();
-  json["last_error"] = sink.last_error;
-  json["lag"] = sink.lag.records;
-  json["lag_s"] = lag_seconds(sink.lag, now);
-  json["delivered"] = sink.counters.delivered;
-  json["dead_letters"] = sink.counters.buried;
-  json["lost"] = sink.counters.lost;
-  if (sink.retention_in) json["retention_in_s"] = sink.retention_in->count();
-  return json;
-}
 
 Json source_json(const SourceFacts& source) {
   Json json;
@@ -91,12 +69,11 @@ Answer set_paused(Call call, bool paused) {
   Json answer{{"name", sink}, {"paused", paused}};
   if (is_local(call.request)) co_return reply(answer);
   if (call.control->lanes() != nullptr) {
-    Call inner = call.derive("POST", write_path({"v1", "internal", "sink-pauses", sink}),
-                             dump(Json{{"paused", paused}, {"at", call.control->wall()}}));
-    Answer storing = call_lane(std::move(inner), Bytes{RecordSet::key}, store_sink_pause);
-    const HttpResponse stored = co_await std::move(storing);
-    if (stored.status == 200) {
-      answer.update(parse_json(stored.body).value_or(Json::object()));
+    StoreSinkPause::Request pause{sink, paused, call.control->wall()};
+    Bytes key{RecordSet::key};
+    const auto stored = co_await call_owner<StoreSinkPause>(call, std::move(key), std::move(pause));
+    if (stored) {
+      if (stored->missing) answer["missing"] = *stored->missing;
       co_return reply(answer);
     }
     answer["stored"] = false;
@@ -128,32 +105,6 @@ awaitable<Bytes> ask_stall_reason(const Call* call) {
 }
 
 }  // namespace
-
-std::uint64_t lag_seconds(const SinkLag& lag, WallMillis now) {
-  return lag.oldest && *lag.oldest < now ? (now - *lag.oldest) / 1000 : 0;
-}
-
-awaitable<std::vector<SinkFacts>> ask_sinks(Control* control, std::vector<SinkFacts> sinks) {
-  for (SinkFacts& sink : sinks) {
-    Question<std::uint64_t> question = [stream = sink.stream, name = sink.name](ShardCore& core) {
-      std::uint64_t behind = 0;
-      for (const SinkLane& lane : core.lanes().streams().sink_lanes(stream, name)) {
-        behind += records_behind(lane);
-      }
-      return behind;
-    };
-    auto asking = ask_all<std::uint64_t>(control, std::move(question));
-    const std::vector<std::uint64_t> parts = co_await std::move(asking);
-    sink.lag.records = std::accumulate(parts.begin(), parts.end(), std::uint64_t{0});
-  }
-  co_return sinks;
-}
-
-Json sinks_json(const std::vector<SinkFacts>& sinks, WallMillis now) {
-  Json list = Json::array();
-  for (const SinkFacts& each : sinks) list.push_back(sink_json(each, now));
-  return list;
-}
 
 Json merge_sinks(const std::vector<Json>& parts, const Query&) {
   Json merged = parts.front();
@@ -199,20 +150,6 @@ Answer test_sink(Call call) {
   }
   const Json answer{
       {"name", call.request.path[2]}, {"ok", outcome->is_ok}, {"detail", outcome->detail}};
-  co_return reply(answer);
-}
-
-// On the leader of the record set.
-Answer store_sink_pause(Call call) {
-  RecordSet::Change change{Bytes{storage::sink_pause_kind}, call.request.path[3], call.request.body,
-                           std::nullopt};
-  auto changing = commit_record(call.control, std::move(change), call.request.abandoned);
-  const std::optional<RecordSet::Verdict> verdict = co_await std::move(changing);
-  if (!verdict || verdict->outcome != RecordSet::Outcome::changed) co_return not_committed();
-  auto announcing = call.mirror->announce_change();
-  const std::vector<std::uint16_t> missing = co_await std::move(announcing);
-  Json answer = Json::object();
-  if (!missing.empty()) answer["missing"] = missing;
   co_return reply(answer);
 }
 

@@ -7,10 +7,10 @@
 #include <boost/asio/this_coro.hpp>
 #include <nlohmann/json.hpp>
 
-#include "broker/api/sinks/sink_json.hpp"
 #include "broker/net/http/no_throw.hpp"
 #include "broker/services/metrics/counters.hpp"
 #include "broker/services/metrics/scrape.hpp"
+#include "broker/services/sinks/sink_json.hpp"
 
 namespace naru::broker {
 namespace {

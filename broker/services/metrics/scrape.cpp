@@ -2,11 +2,11 @@
 
 #include <utility>
 
-#include "broker/api/sinks/sink_json.hpp"
 #include "broker/mqtt/routing/retained_index.hpp"
 #include "broker/services/metrics/counters.hpp"
 #include "broker/services/metrics/metrics.hpp"
 #include "broker/services/metrics/scrape.hpp"
+#include "broker/services/sinks/sink_json.hpp"
 #include "broker/services/streams/rule_totals.hpp"
 #include "broker/session/front/front.hpp"
 #include "broker/session/leader/spool.hpp"

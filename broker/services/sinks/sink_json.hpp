@@ -1,4 +1,4 @@
-// broker/api/sinks/sink_json.hpp
+// broker/services/sinks/sink_json.hpp
 //
 // Sinks as /v1/sinks, /v1/status and /v1/metrics tell of them.
 //
