@@ -85,7 +85,7 @@ std::optional<Json> AuditLog::begin(const HttpRequest& request, BytesView operat
   if (auto body = shows_body ? parse_json_except_shapes(request.body) : std::nullopt) {
     record["body"] = audited_fields(std::move(*body), true);
   }
-  return record;
+  return std::make_optional(std::move(record));
 }
 
 void AuditLog::record_denial(const HttpRequest& request, BytesView operation, unsigned status) {
@@ -99,6 +99,20 @@ void AuditLog::record_denial(const HttpRequest& request, BytesView operation, un
   }
   if (admit_refusal(record))
     boost::asio::co_spawn(io_, store(std::move(record)), boost::asio::detached);
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine keeps its arguments.
+awaitable<void> AuditLog::record_own_change(OwnChange change) {
+  if (stream_.empty()) co_return;
+  Json record{{"at", control_.wall()},
+              {"caller", change.caller},
+              {"address", ""},
+              {"operation", change.operation},
+              {"method", change.method},
+              {"target", change.target},
+              {"body", audited_fields(parse_json(change.body).value_or(Json{}), true)},
+              {"status", change.status}};
+  co_await store(std::move(record));
 }
 
 bool AuditLog::admit_refusal(Json& record) {

@@ -35,6 +35,13 @@ class AuditLog {
   // needs no caller.
   void record_denial(const HttpRequest& request, BytesView operation, unsigned status);
 
+  // A change that the broker has made by itself, described as the call that would have made it.
+  struct OwnChange {
+    Bytes caller, operation, method, target, body;
+    unsigned status = 200;
+  };
+  awaitable<void> record_own_change(OwnChange change);
+
  private:
   // Returns false if the caller has no budget left. Otherwise shortens the record.
   bool admit_refusal(Json& record);

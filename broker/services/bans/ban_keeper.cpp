@@ -1,12 +1,9 @@
 // broker/services/bans/ban_keeper.cpp
 #include "broker/services/bans/ban_keeper.hpp"
 
-#include <nlohmann/json.hpp>
-
-#include "broker/api/bans/ban_routes.hpp"
-#include "broker/calls/lane_calls.hpp"
+#include "broker/calls/peer_call.hpp"
 #include "broker/records/record_calls.hpp"
-#include "broker/records/record_mirror.hpp"
+#include "broker/services/bans/ban_records.hpp"
 #include "broker/session/leader/lane_parts.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "storage/base/log.hpp"
@@ -52,17 +49,12 @@ awaitable<void> BanKeeper::run(Round round) {
 awaitable<bool> BanKeeper::ban_flapping(const FlappingClient* client, Millis duration) {
   const Bytes& client_id = client->client_id;
   const Ban ban = ban_of_flapping(*client, control_.wall(), duration);
-  Call call{&control_,
-            make_request("PUT", write_path({"v1", "internal", "flapping-bans", client_id}),
-                         encode_ban(ban), flapping_ban_wait_s),
-            &mirror_};
-  HttpRequest shown = call.request;  // The audit record is like that of an operator's ban.
-  shown.caller = "flapping_ban";
-  shown.target = write_path({"v1", "bans", "client", client_id});
-  Answer storing = call_lane(std::move(call), Bytes{RecordSet::key}, store_flapping_ban);
-  const HttpResponse response = co_await std::move(storing);
-  if (response.status != 201 && response.status != 409) {
-    log_failure(client_id, parse_json(response.body).value_or(Json::object()).value("error", ""));
+  Call call = own_call(&control_, &mirror_);
+  Bytes key{RecordSet::key};
+  const Served<BanFlapping::Reply> stored =
+      co_await call_owner<BanFlapping>(std::move(call), std::move(key), ban, flapping_ban_wait_s);
+  if (!stored && stored.error().status != 409) {
+    log_failure(client_id, reason_of(stored.error()));
     co_return false;
   }
   // The same connects must not cause another ban once this one has ended.
@@ -70,11 +62,19 @@ awaitable<bool> BanKeeper::ban_flapping(const FlappingClient* client, Millis dur
     core.lanes().parts().reconnects.forget(client_id);
   };
   co_await control_.run(control_.shard_of(client_id), std::move(forget));
-  if (response.status == 409) co_return true;
+  if (!stored) co_return true;  // The client id has a ban already.
   log(Severity::warning, "client_banned", {{"client", client_id}, {"rule", describe_ban(ban)}});
-  std::optional<Json> audited = audit_.begin(shown, "putBan", true);
-  if (!audited) co_return true;
-  co_await audit_.finish(std::move(*audited), &response);
+  if (stored->missing) {
+    log(Severity::warning, "ban_not_confirmed",
+        {{"client", client_id}, {"nodes", dump(Json(*stored->missing))}});
+  }
+  AuditLog::OwnChange change{.caller = "flapping_ban",
+                             .operation = "putBan",
+                             .method = "PUT",
+                             .target = write_path({"v1", "bans", "client", client_id}),
+                             .body = encode_ban(ban),
+                             .status = BanFlapping::stored_status};
+  co_await audit_.record_own_change(std::move(change));
   co_return true;
 }
 
