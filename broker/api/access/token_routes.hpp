@@ -9,6 +9,5 @@ Answer list_tokens(Call call);
 Answer create_token(Call call);
 Answer revoke_token(Call call);
 Answer get_identity(Call call);
-Answer store_logout(Call call);
 
 }  // namespace naru::broker

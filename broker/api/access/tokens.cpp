@@ -1,18 +1,18 @@
 // broker/api/access/tokens.cpp
 //
-// The routes of API tokens and logouts. They run on the node that leads the record set.
+// The routes of API tokens. They run on the node that leads the record set.
 #include <nlohmann/json.hpp>
 
 #include "broker/api/access/token_routes.hpp"
 #include "broker/api/commands/sent_commands.hpp"
 #include "broker/calls/control.hpp"
+#include "broker/records/change_record.hpp"
 #include "broker/records/record_calls.hpp"
-#include "broker/records/record_mirror.hpp"
 #include "broker/services/campaigns/campaign_runner.hpp"
 #include "broker/services/set/service_set.hpp"
 #include "broker/services/tokens/api_token.hpp"
 #include "broker/services/tokens/limited_token_feed.hpp"
-#include "broker/services/tokens/logout_record.hpp"
+#include "broker/services/tokens/token_changes.hpp"
 #include "broker/text/digest.hpp"
 
 namespace naru::broker {
@@ -21,24 +21,6 @@ namespace {
 Json listed_token(const RecordSet::Entry& entry) {
   const auto token = decode_token_record(entry.name, entry.value);
   return token ? token_json(*token) : Json{{"name", entry.name}};
-}
-
-// Responds when every reachable node knows the change.
-Answer change_token(Call call, RecordSet::Change change, Json answer, unsigned status) {
-  const Bytes name = change.name;
-  const std::optional<RecordSet::Verdict> verdict =
-      co_await commit_record(call.control, std::move(change), call.request.abandoned);
-  if (!verdict) co_return not_committed();
-  if (verdict->outcome == RecordSet::Outcome::conflict) {
-    co_return refuse(409, "there is already a token '" + name + "'; revoke it, or use a new name");
-  }
-  if (verdict->outcome == RecordSet::Outcome::missing) {
-    co_return refuse(404, "there is no token '" + name + "'");
-  }
-  if (verdict->outcome != RecordSet::Outcome::changed) co_return refuse_change(verdict->outcome);
-  const std::vector<std::uint16_t> missing = co_await call.mirror->announce_change();
-  if (!missing.empty()) answer["missing"] = missing;
-  co_return reply(answer, status);
 }
 
 // Waits until no node can deliver a command of a revoked limited token. A node that has missed the
@@ -103,10 +85,10 @@ Answer create_token(Call call) {
   Json answer = token_json(*token);
   answer["token"] = secret;
   if (!token->aws_secret.empty()) answer["aws_secret_access_key"] = token->aws_secret;
-  RecordSet::Change change{Bytes{token_kind}, token->name, encode_token_record(*token), 0};
-  HttpResponse response =
-      co_await change_token(std::move(call), std::move(change), std::move(answer), 201);
-  co_return response;
+  Served<ChangedRecord> changed = co_await store_token(std::move(call), *token);
+  if (!changed) co_return std::move(changed.error());
+  changed->add_missing_to(answer);
+  co_return reply(answer, 201);
 }
 
 // DELETE /v1/tokens/NAME?keep_commands=
@@ -114,43 +96,19 @@ Answer revoke_token(Call call) {
   const auto keeps_commands = flag_parameter(call.request.query, "keep_commands");
   if (!keeps_commands) co_return refuse(keeps_commands.error());
   const Bytes name = call.request.path[2];
-  auto reading = read_record(call.control, Bytes{token_kind}, name);
-  const std::optional<RecordSet::Entry> entry = co_await std::move(reading);
-  if (!entry) co_return not_committed();
-  const std::optional<ApiToken> token = decode_token_record(name, entry->value);
-  if (*keeps_commands && token && !token->commands.empty()) {
-    co_return refuse(409, "the token '" + name +
-                              "' has command names, so its commands always end with it; revoke it "
-                              "without keeping them");
-  }
-  RecordSet::Change change{Bytes{token_kind}, name, std::nullopt, std::nullopt};
+  Served<ChangedRecord> changed = co_await delete_token(call, name, *keeps_commands);
+  if (!changed) co_return std::move(changed.error());
   Json answer{{"name", name}, {"revoked", true}};
-  HttpResponse response = co_await change_token(call, std::move(change), std::move(answer), 200);
-  if (response.status != 200 || !token || token->role < Role::commander) co_return response;
-  answer = parse_json(response.body).value_or(Json::object());
+  changed->add_missing_to(answer);
+  const std::optional<ApiToken> token = decode_token_record(name, changed->before.value);
+  if (!token || token->role < Role::commander) co_return reply(answer);
   const SenderFilter sender{"token:" + name, token->id()};
   auto following = !token->commands.empty()
-                       ? await_limited_end(call, sender, answer.contains("missing"))
+                       ? await_limited_end(call, sender, !changed->missing.empty())
                    : *keeps_commands ? add_open_work(call.control, sender, &answer)
                                      : cancel_open_work(call, sender, &answer);
   co_await std::move(following);
   co_return reply(answer);
-}
-
-// PUT /v1/internal/logouts/NAME
-Answer store_logout(Call call) {
-  if (!decode_logout(call.request.body))
-    co_return refuse(400, "the record of the logout is malformed");
-  std::size_t count = 0;
-  if (const auto& records = call.mirror->records())
-    storage::each_definition(*records, logout_kind, [&count](BytesView, BytesView) { ++count; });
-  if (count >= logouts_max) {
-    co_return refuse(507, "the broker has " + std::to_string(logouts_max) +
-                              " logouts; shorten the lifetime of tokens at the identity provider");
-  }
-  RecordSet::Change change{Bytes{logout_kind}, call.request.path[3], call.request.body,
-                           std::nullopt};
-  co_return co_await change_token(std::move(call), std::move(change), Json::object(), 200);
 }
 
 // GET /v1/identity

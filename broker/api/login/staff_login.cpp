@@ -5,14 +5,11 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/access/token_routes.hpp"
-#include "broker/calls/lane_calls.hpp"
+#include "broker/net/http/json_fields.hpp"
 #include "broker/net/http/reply.hpp"
-#include "broker/records/record_calls.hpp"
-#include "broker/services/tokens/logout_record.hpp"
+#include "broker/services/tokens/token_changes.hpp"
 #include "broker/text/digest.hpp"
 #include "storage/base/base64.hpp"
-#include "storage/base/features_6.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -22,7 +19,6 @@ constexpr std::size_t login_bytes_max = std::size_t{32} * 1'024;
 constexpr TokenBucket::Rate login_requests_per_second = 10;
 constexpr Millis provider_timeout{5'000};
 constexpr std::uint64_t new_key_seconds = 12;  // KeySetFetcher asks at most every 10 s.
-constexpr std::uint64_t logout_seconds = 10;
 
 Bytes random_word() { return encode_base64url(random_bytes(32)); }
 
@@ -202,25 +198,16 @@ awaitable<HttpResponse> StaffLogin::refresh(const HttpRequest* request,
 }
 
 // It continues if the browser leaves, as when the person closes the tab right after the logout.
-awaitable<Result<void>> StaffLogin::end_token(Bytes token) {
+awaitable<Result<std::vector<std::uint16_t>>> StaffLogin::end_token(Bytes token) {
   if (!authenticator_.is_of_staff(token))
     co_return Error{Errc::refused, "the request has no bearer token of a staff login"};
   const Result<Principal> principal = co_await verify(token);
   if (!principal && principal.error().code == Errc::unavailable) co_return principal.error();
   if (!principal && authenticator_.lacks_key(token, control_.wall()))
     co_return principal.error();  // Another node may have the key.
-  if (!principal || !has_access(*principal)) co_return Result<void>{};
-  if (auto fits = require_feature(control_.format().version, feature::logouts); !fits)
-    co_return fits;
-  Call call{&control_,
-            make_request("PUT", write_path({"v1", "internal", "logouts", logout_name_of(token)}),
-                         encode_logout(principal->valid_until), logout_seconds),
-            &mirror_};
-  Answer storing = call_lane(std::move(call), Bytes{RecordSet::key}, store_logout);
-  const HttpResponse response = co_await std::move(storing);
-  if (response.status == 200) co_return Result<void>{};
-  co_return Error{Errc::unavailable,
-                  parse_json(response.body).value_or(Json::object()).value("error", "")};
+  if (!principal || !has_access(*principal)) co_return std::vector<std::uint16_t>{};
+  Call call = own_call(&control_, &mirror_);
+  co_return co_await log_out(std::move(call), std::move(token), principal->valid_until);
 }
 
 awaitable<bool> StaffLogin::revoke(const ProviderMetadata* provider, Bytes refresh_token) {
@@ -243,9 +230,10 @@ awaitable<HttpResponse> StaffLogin::end(const HttpRequest* request,
   fields.require(!token.empty() || !refresh_token.empty(),
                  "a bearer token or refresh_token is required");
   if (const auto& error = fields.error()) co_return refuse(*error);
-  const Result<void> ended = co_await end_token(token);
+  const Result<std::vector<std::uint16_t>> ended = co_await end_token(token);
   Json body = Json::object();
   body["ended"] = static_cast<bool>(ended);
+  if (ended && !ended->empty()) body["missing"] = *ended;
   if (!ended) body["reason"] = ended.error().text;
   if (!ended && authenticator_.is_of_staff(token))
     log(Severity::warning, "login_not_revoked", {{"reason", ended.error().text}});

@@ -58,7 +58,8 @@ class StaffLogin {
   awaitable<Result<Principal>> verify(Bytes token);
   awaitable<HttpResponse> grant(IssuedTokens tokens);
   // Succeeds if the token gives no access afterwards.
-  awaitable<Result<void>> end_token(Bytes token);
+  // Returns the nodes that have not confirmed the logout.
+  awaitable<Result<std::vector<std::uint16_t>>> end_token(Bytes token);
   // Returns true if the provider has revoked it.
   awaitable<bool> revoke(const ProviderMetadata* provider, Bytes refresh_token);
 
