@@ -1,10 +1,8 @@
 // broker/services/firmware/download_check.cpp
-//
-// The lane call `ticket`, which turns the path of a download into a file of the catalogue.
-#include <nlohmann/json.hpp>
+#include "broker/services/firmware/download_check.hpp"
 
-#include "broker/api/firmware/firmware_routes.hpp"
-#include "broker/calls/fleet_calls.hpp"
+#include "broker/calls/peer_call.hpp"
+#include "broker/firmware/download_server.hpp"
 #include "broker/fleet/firmware/lane_firmware.hpp"
 #include "broker/records/record_mirror.hpp"
 #include "broker/services/firmware/firmware_catalogue.hpp"
@@ -12,13 +10,14 @@
 
 namespace naru::broker {
 
-Answer answer_ticket_call(Control* control, Json call) {
-  LaneVisitor redeem = [ticket = call.at("ticket").get<Bytes>()](ShardCore& core, LaneState& lane,
-                                                                 Json& answer) {
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature of a call.
+awaitable<Served<RedeemTicket::Reply>> RedeemTicket::serve(Call call, Request request) {
+  LaneVisitor<Reply> redeem = [ticket = std::move(request.ticket)](ShardCore& core, LaneState& lane,
+                                                                   Reply& answer) {
     if (const auto image = core.firmware().redeem(lane, ticket))
-      answer["file"] = {image->name, image->version, image->size, image->sha256};
+      answer.file.emplace(image->name, image->version, image->size, image->sha256);
   };
-  return visit_lanes(control, std::move(call), Json::object(), std::move(redeem));
+  return visit_lanes<Reply>(call.control, std::move(request.lanes), std::move(redeem));
 }
 
 awaitable<Result<DownloadedFile>> find_download(Control* control, RecordMirror* mirror,
@@ -27,14 +26,14 @@ awaitable<Result<DownloadedFile>> find_download(Control* control, RecordMirror* 
   const bool has_ticket = path.size() == 2 && path[0] == download_path;
   const std::optional<LaneId> lane = has_ticket ? lane_of_ticket(path[1]) : std::nullopt;
   if (!lane) co_return denied;
-  const Json call{{"op", "ticket"}, {"ticket", path[1]}};
-  const std::optional<Json> answer = co_await call_leader(control, *lane, call, answer_ticket_call);
+  RedeemTicket::Request request{path[1]};
+  const auto answer =
+      co_await call_leader<RedeemTicket>(own_call(control), *lane, std::move(request));
   if (!answer || !mirror->records())
     co_return Error{Errc::unavailable, "the address cannot be checked now; try again"};
-  if (!answer->contains("file")) co_return denied;
-  const Json& named = answer->at("file");
-  const FirmwareImage image{named.at(0).get<Bytes>(), named.at(1).get<Bytes>(),
-                            named.at(2).get<std::uint64_t>(), named.at(3).get<Bytes>()};
+  if (!answer->file) co_return denied;
+  const auto& [name, version, size, sha256] = *answer->file;
+  const FirmwareImage image{name, version, size, sha256};
   const std::optional<FirmwareFile> file = find_firmware(*mirror->records(), image);
   // Anybody who may send commands can write a payload, so it must agree with the catalogue.
   if (!file || file->key.empty() || (!image.sha256.empty() && FirmwareImage{*file} != image))

@@ -31,4 +31,12 @@ std::optional<FirmwareFile> find_firmware(const storage::Definitions& records,
   return record != nullptr ? decode_firmware(*record) : std::nullopt;
 }
 
+std::vector<FirmwareFile> firmware_files_in(const storage::Definitions& records) {
+  std::vector<FirmwareFile> files;
+  storage::each_definition(records, firmware_kind, [&](const Bytes& /*name*/, const Bytes& record) {
+    if (auto file = decode_firmware(record)) files.push_back(std::move(*file));
+  });
+  return files;
+}
+
 }  // namespace naru::broker

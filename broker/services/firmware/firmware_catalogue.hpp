@@ -30,5 +30,7 @@ std::optional<FirmwareFile> decode_firmware(BytesView record);
 // Finds the image's name and version, also if the file is deleted.
 std::optional<FirmwareFile> find_firmware(const storage::Definitions& records,
                                           const FirmwareImage& image);
+// Includes the deleted files.
+std::vector<FirmwareFile> firmware_files_in(const storage::Definitions& records);
 
 }  // namespace naru::broker

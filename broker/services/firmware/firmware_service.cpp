@@ -3,7 +3,7 @@
 
 #include <boost/asio/co_spawn.hpp>
 
-#include "broker/api/firmware/firmware_routes.hpp"
+#include "broker/services/firmware/download_check.hpp"
 
 namespace naru::broker {
 namespace {
