@@ -3,7 +3,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/calls/control.hpp"
 #include "broker/records/record_calls.hpp"
+#include "broker/records/record_kinds.hpp"
 #include "broker/records/record_mirror.hpp"
 
 namespace naru::broker {
@@ -15,6 +17,14 @@ awaitable<Served<RecordDecision>> ready(Served<RecordDecision> decision) {
   co_return std::move(decision);
 }
 
+std::optional<HttpResponse> refuse_record_kind(const Control& control, BytesView name) {
+  const RecordKind* const kind = find_record_kind(name);
+  if (kind == nullptr) return refuse(500, "the table of record kinds lacks " + Bytes{name});
+  if (!kind->needs) return std::nullopt;
+  const Result<void> fits = require_feature(control.format().version, *kind->needs);
+  return fits ? std::nullopt : std::optional{refuse(409, fits.error().text)};
+}
+
 // Returns the record as it was before the change.
 awaitable<Served<RecordSet::Entry>> decide_and_commit(const Call* call, const RecordChange* change,
                                                       Patience patience) {
@@ -22,8 +32,10 @@ awaitable<Served<RecordSet::Entry>> decide_and_commit(const Call* call, const Re
     std::optional<RecordSet::Entry> entry =
         co_await read_record(call->control, Bytes{change->kind}, change->name);
     if (!entry) co_return std::unexpected{not_committed()};
-    const bool is_current = co_await call->mirror->refresh();
-    if (!is_current) co_return std::unexpected{not_committed()};
+    if (change->needs_mirror) {
+      const bool is_current = co_await call->mirror->refresh();
+      if (!is_current) co_return std::unexpected{not_committed()};
+    }
     Served<RecordDecision> decision = co_await change->decide(*entry);
     if (!decision) co_return std::unexpected{std::move(decision.error())};
     if (!decision->writes) co_return std::move(*entry);
@@ -52,6 +64,8 @@ void ChangedRecord::add_missing_to(Json& body) const {
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine keeps its arguments.
 awaitable<Served<ChangedRecord>> change_record(Call call, RecordChange change) {
+  if (auto refusal = refuse_record_kind(*call.control, change.kind))
+    co_return std::unexpected{std::move(*refusal)};
   const Patience patience{call.request, change_wait_seconds};
   std::shared_ptr<void> lock;
   if (!change.is_urgent) {

@@ -29,11 +29,13 @@ using Decide = std::function<awaitable<Served<RecordDecision>>(const RecordSet::
 Decide decide_at_once(std::function<Served<RecordDecision>(const RecordSet::Entry&)> decide);
 
 struct RecordChange {
-  BytesView kind;  // A constant.
+  BytesView kind;  // A constant, with a row in record_kinds.cpp.
   Bytes name;
   Decide decide;
   // Skips the lock, as a revocation must. The decision can then rely on its own record only.
   bool is_urgent = false;
+  // Clear it to commit even while this node's mirror is slow or cannot be refreshed.
+  bool needs_mirror = true;
 };
 
 struct ChangedRecord {
@@ -44,8 +46,9 @@ struct ChangedRecord {
   std::vector<std::uint16_t> missing;  // The nodes that have not confirmed the change.
 };
 
-// Refuses with the decision's refusal, with 429 if other changes keep it waiting for too long, with
-// 507 if the record set is full, and with 503 if the outcome is unknown.
+// Refuses with the decision's refusal, with 409 if the format version lacks the kind, with 429 if
+// other changes keep it waiting for too long, with 507 if the record set is full, and with 503 if
+// the outcome is unknown.
 awaitable<Served<ChangedRecord>> change_record(Call call, RecordChange change);
 
 }  // namespace naru::broker

@@ -6,6 +6,7 @@
 #include "broker/config/alert_definitions.hpp"
 #include "broker/config/alert_streams.hpp"
 #include "broker/config/definition_merge.hpp"
+#include "broker/records/record_kinds.hpp"
 #include "broker/services/tokens/api_token.hpp"
 #include "storage/base/log.hpp"
 
@@ -73,10 +74,9 @@ DefinitionBook::Changes DefinitionBook::use_records(const storage::Definitions& 
       changes.has_zones |= kind == storage::zone_kind;
       changes.has_config |= kind != storage::zone_kind || named_zones_.contains(name) ||
                             merged_.definitions.zones().is_in_file(name);
-    } else if (kind != storage::user_kind && kind != storage::acl_kind &&
-               kind != storage::ban_kind && kind != storage::setting_kind) {
-      return;
     }
+    const RecordKind* const known = find_record_kind(kind);
+    if (known == nullptr || known->copy != RecordKind::Copy::disk) return;
     json != nullptr ? stored_.put(key, *json) : stored_.erase(key);
   });
   records_ = records;
