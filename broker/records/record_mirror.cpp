@@ -5,77 +5,48 @@
 
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/this_coro.hpp>
-#include <nlohmann/json.hpp>
 
-#include "broker/calls/all_nodes.hpp"
-#include "broker/calls/ask.hpp"
-#include "broker/calls/lane_calls.hpp"
-#include "broker/calls/page_budget.hpp"
+#include "broker/calls/peer_call.hpp"
 #include "broker/net/http/no_throw.hpp"
-#include "broker/shard/shard_core.hpp"
+#include "broker/records/mirror_calls.hpp"
+#include "broker/session/leader/record_set.hpp"
 
 namespace naru::broker {
 namespace {
 
-constexpr std::size_t changes_page = 200;
 constexpr Millis poll_interval{1'000}, idle_poll_interval{5'000}, retry_interval{100};
 constexpr unsigned quick_retries = 100;
 constexpr Seconds stale_after{30}, deposed_max{5};
 constexpr std::uint64_t peer_timeout_s = 5;
 constexpr int copies_max = 3;  // In one refresh. Each further one follows a concurrent deletion.
 
-// Returns the version up to which `records` is complete now.
-std::uint64_t merge_changes(const Json& page, RecordMirror::Records& records) {
-  for (const Json& name : page.value("deleted", Json::array())) records[name.get<Bytes>()].clear();
-  const Json& entries = page.at("records");
-  for (const Json& each : entries) {
-    records[each.at("name").get<Bytes>()] = each.at("value").get<Bytes>();
-  }
-  const bool has_more = entries.size() == changes_page || page.contains("more");
-  return (has_more ? entries.back().at("version") : page.at("newest")).get<std::uint64_t>();
-}
+using ChangesPage = ReadRecordChanges::Reply;
 
-}  // namespace
-
-awaitable<HttpResponse> answer_with_changes(Control* control, std::uint64_t since) {
-  using Changes = std::optional<RecordSet::OwnChanges>;
-  Question<Changes> question = [since](ShardCore& core) {
-    return core.lanes().records().own_changes(since, changes_page);
-  };
-  const Changes changes =
-      co_await ask<Changes>(control, control->shard_of(RecordSet::key), std::move(question));
-  if (!changes) co_return refuse(503, "this node does not lead the record set; try again");
-  Json body{{"newest", changes->newest},
-            {"count", changes->count},
-            {"deleted", changes->deleted},
-            {"records", Json::array()}};
-  PageBudget budget;
-  for (const RecordSet::Entry& each : changes->entries) {
-    if (budget.is_spent()) {
-      body["more"] = true;
-      break;
-    }
-    budget.add_entry(each.value.size());
-    body["records"].push_back(
-        {{"name", each.name}, {"version", each.version}, {"value", each.value}});
+// Moves the page's records. Returns the version up to which `records` is complete now.
+std::uint64_t merge_changes(ChangesPage& page, RecordMirror::Records& records) {
+  if (page.deleted) {
+    for (const Bytes& name : *page.deleted) records[name].clear();
   }
-  co_return reply(body);
+  for (ReadRecordChanges::Record& each : page.records) records[each.name] = std::move(each.value);
+  const bool has_more = page.records.size() == ReadRecordChanges::page_records ||
+                        (page.more.has_value() && !page.records.empty());
+  return has_more ? page.records.back().version : page.newest;
 }
 
 // The handler checks the leadership itself. A tenure would begin too late: publishes await the
 // copy.
-awaitable<std::optional<Json>> RecordMirror::fetch(std::uint64_t since) {
-  auto calling = call_lanes(
-      {.call = {&control_,
-                make_request("GET", "/v1/internal/records?since=" + std::to_string(since))},
-       .serve = [since](const Call& own) { return answer_with_changes(own.control, since); },
-       .lanes = LaneSet{}.set(cluster::lane_of(RecordSet::key)),
-       .body_for = [](const LaneSet&) { return Bytes{}; },
-       .peer_seconds = peer_timeout_s});
-  const LaneReplies replies = co_await std::move(calling);
+awaitable<std::optional<ChangesPage>> fetch_changes(Control* control, std::uint64_t since) {
+  LaneCall wanted{.call = {control, encode_request<ReadRecordChanges>({since})},
+                  .serve = answer_call<ReadRecordChanges>,
+                  .lanes = LaneSet{}.set(cluster::lane_of(RecordSet::key)),
+                  .body_for = [](const LaneSet&) { return Bytes{}; },
+                  .peer_seconds = peer_timeout_s};
+  auto replies = decode_replies<ReadRecordChanges>(co_await call_lanes(std::move(wanted)));
   if (replies.parts.empty()) co_return std::nullopt;
-  co_return parse_json(replies.parts.front().body);
+  co_return std::move(replies.parts.front().reply);
 }
+
+}  // namespace
 
 awaitable<bool> RecordMirror::refresh() {
   if (is_stopped_) co_return false;
@@ -143,9 +114,9 @@ awaitable<bool> RecordMirror::copy() {
   std::uint64_t since = base_version;
   Records fetched;
   for (int copies = 0; copies < copies_max;) {
-    const std::optional<Json> page = co_await fetch(since);
+    std::optional<ChangesPage> page = co_await fetch_changes(&control_, since);
     if (!page) co_return false;
-    const auto newest = page->at("newest").get<std::uint64_t>();
+    const std::uint64_t newest = page->newest;
     // With replication only a deposed leader is behind, and briefly. Otherwise the lane was
     // restored or lost.
     if (newest >= since) behind_since_ = Instant::never();
@@ -164,7 +135,7 @@ awaitable<bool> RecordMirror::copy() {
     // A concurrent refresh may have got further.
     const bool is_overtaken = version_ != base_version && version_ >= newest;
     if (newest == since && (is_overtaken || !has_news || newest == 0 ||
-                            count_after(fetched, is_whole) == page->at("count"))) {
+                            count_after(fetched, is_whole) == page->count)) {
       if (!is_overtaken && (has_news || !records_)) {
         version_ = newest;
         merge(std::move(fetched), is_whole);
@@ -197,15 +168,15 @@ awaitable<void> RecordMirror::follow(bool needs_tokens) {
 awaitable<std::vector<std::uint16_t>> RecordMirror::announce_change() {
   std::vector<std::uint16_t> missing;
   const bool is_current = co_await refresh();
+  const Call from = own_call(&control_, this);
+  const RefreshRecords::Request request;
   for (const MemberFacts& member : control_.members()) {
     if (member.number == 0) continue;
     bool has_change = member.state == "self" && is_current;
     if (member.state != "self" && member.linked) {
-      Answer calling =
-          call_node(&control_, member.number,
-                    make_request("POST", "/v1/internal/records/refresh", {}, peer_timeout_s));
-      const HttpResponse response = co_await std::move(calling);
-      has_change = response.status == 200;
+      const Served<RefreshRecords::Reply> refreshed =
+          co_await call_member<RefreshRecords>(from, member.number, request, peer_timeout_s);
+      has_change = refreshed.has_value();
     }
     if (!has_change) missing.push_back(member.number);
   }

@@ -57,7 +57,6 @@ class RecordMirror {
   awaitable<std::shared_ptr<void>> lock(Patience patience);
 
  private:
-  awaitable<std::optional<Json>> fetch(std::uint64_t since);
   awaitable<bool> copy();
   // `is_whole` is set if the records that are not among `fetched` are deleted.
   void merge(Records fetched, bool is_whole);
@@ -78,8 +77,5 @@ class RecordMirror {
   std::weak_ptr<void> long_copy_;  // Alive while a copy of several pages runs.
   bool is_stopped_ = false;
 };
-
-// The leader's side of a refresh: one page of the own records that were written after `since`.
-awaitable<HttpResponse> answer_with_changes(Control* control, std::uint64_t since);
 
 }  // namespace naru::broker

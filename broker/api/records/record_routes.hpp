@@ -18,8 +18,6 @@ Answer list_records(Call call);
 Answer get_record(Call call);
 Answer put_record(Call call);
 Answer delete_record(Call call);
-Answer list_record_changes(Call call);
-Answer refresh_records(Call call);
 Answer reload_configuration(Call call);
 Answer list_default_expiries(Call call);
 

@@ -8,7 +8,6 @@
 #include "broker/api/records/record_routes.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/records/record_calls.hpp"
-#include "broker/records/record_mirror.hpp"
 
 namespace naru::broker {
 namespace {
@@ -52,7 +51,7 @@ HttpResponse answer_change(const std::vector<Bytes>& path, const RecordSet::Verd
   return refuse_change(verdict.outcome);
 }
 
-Answer change_record(Call call, std::optional<Bytes> value) {
+Answer write_user_record(Call call, std::optional<Bytes> value) {
   const std::vector<Bytes>& path = call.request.path;
   if (auto refusal = refuse_record_path(path)) co_return std::move(*refusal);
   const auto if_version = parse_if_version(call.request.query);
@@ -96,24 +95,11 @@ Answer put_record(Call call) {
   }
   if (auto refusal = refuse_without_memory(*call.control, "a record"))
     co_return std::move(*refusal);
-  HttpResponse response = co_await change_record(std::move(call), std::move(value));
+  HttpResponse response = co_await write_user_record(std::move(call), std::move(value));
   co_return response;
 }
 
 // DELETE /v1/records/KIND/NAME
-Answer delete_record(Call call) { return change_record(std::move(call), std::nullopt); }
-
-// GET /v1/internal/records?since=VERSION
-// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature of every route.
-Answer list_record_changes(Call call) {
-  const auto since = parse_number(text_parameter(call.request.query, "since"));
-  return answer_with_changes(call.control, since.value_or(0));
-}
-
-// POST /v1/internal/records/refresh
-Answer refresh_records(Call call) {
-  const bool is_current = co_await call.mirror->refresh();
-  co_return is_current ? reply(Json::object()) : refuse(503, "the record set is unreachable");
-}
+Answer delete_record(Call call) { return write_user_record(std::move(call), std::nullopt); }
 
 }  // namespace naru::broker
