@@ -10,13 +10,14 @@
 #include "broker/api/records/definition_warnings.hpp"
 #include "broker/api/records/record_routes.hpp"
 #include "broker/auth/password_hash.hpp"
+#include "broker/calls/control.hpp"
 #include "broker/config/alert_catalog.hpp"
 #include "broker/config/definitions.hpp"
 #include "broker/config/rule_schema.hpp"
 #include "broker/mqtt/topics.hpp"
 #include "broker/net/http/json_fields.hpp"
+#include "broker/records/change_record.hpp"
 #include "broker/records/record_calls.hpp"
-#include "broker/records/record_mirror.hpp"
 #include "broker/records/zone_json.hpp"
 #include "broker/text/json/exact_json.hpp"
 
@@ -25,7 +26,6 @@ namespace {
 
 constexpr std::size_t definition_name_bytes = 256, definition_bytes = std::size_t{16} * 1024;
 constexpr std::size_t rule_body_bytes = std::size_t{384} * 1024;  // With an encoded schema.
-constexpr std::uint64_t definition_wait_s = 30;
 
 struct DefinitionKind {
   const char* collection;  // In the path.
@@ -110,48 +110,53 @@ Result<Bytes> definition_record(const HttpRequest& request) {
   return dump(*body);
 }
 
-HttpResponse refuse_definition(const RecordSet::Verdict& verdict) {
-  if (verdict.outcome != RecordSet::Outcome::conflict) return refuse_change(verdict.outcome);
-  return reply(Json{{"error", "nothing was saved, because someone has changed this definition"},
-                    {"version", verdict.version}},
-               409);
+struct DefinitionChange {
+  Bytes requested;  // Empty to delete the definition.
+  CompleteDefinition complete = nullptr;
+  std::optional<std::uint64_t> if_version;
+  Bytes stored{};  // Set by decide_definition().
+};
+
+awaitable<Served<RecordDecision>> decide_definition(const Call* call, DefinitionChange* change,
+                                                    std::uint64_t version) {
+  if (version == 0 && change->requested.empty())
+    co_return std::unexpected{no_such_definition(call->request)};
+  change->stored = change->requested;
+  if (change->complete != nullptr) {
+    Result<Bytes> completed = co_await change->complete(call, change->requested);
+    if (!completed) co_return std::unexpected{refuse(completed.error())};
+    change->stored = std::move(*completed);
+  }
+  const Result<void> checked = co_await call->control->check_definition(
+      kind_in(call->request).kind, call->request.path[2], change->stored);
+  if (!checked) co_return std::unexpected{refuse(checked.error())};
+  if (change->if_version.value_or(version) != version) {
+    const Json conflict{{"error", "nothing was saved, because someone has changed this definition"},
+                        {"version", version}};
+    co_return std::unexpected{reply(conflict, 409)};
+  }
+  co_return change->stored.empty() ? RecordDecision::erase() : RecordDecision::put(change->stored);
 }
 
 // Deletes the definition if `json` is empty.
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine keeps its arguments.
 Answer change_definition(Call call, Bytes json, CompleteDefinition complete) {
-  const BytesView kind = kind_in(call.request).kind;
-  const Bytes name = call.request.path[2];
+  const Bytes kind{kind_in(call.request).kind}, name = call.request.path[2];
   const auto if_version = parse_if_version(call.request.query);
   if (!if_version) co_return refuse(if_version.error());
-  auto locking = call.mirror->lock(Patience{call.request, definition_wait_s});
-  std::shared_ptr<void> lock = co_await std::move(locking);
-  if (!lock) co_return refuse_change(RecordSet::Outcome::busy);
-  const bool is_current = co_await call.mirror->refresh();
-  if (!is_current) co_return not_committed();
-  const bool is_new = !call.mirror->records()->contains(Bytes{kind} + "/" + name);
-  if (is_new && json.empty()) co_return no_such_definition(call.request);
-  if (complete != nullptr) {
-    Result<Bytes> completed = co_await complete(&call, std::move(json));
-    if (!completed) co_return refuse(completed.error());
-    json = std::move(*completed);
-  }
-  const Result<void> checked = co_await call.control->check_definition(kind, name, json);
-  if (!checked) co_return refuse(checked.error());
-  RecordSet::Change change{Bytes{kind}, name, std::nullopt, *if_version};
-  if (!json.empty()) change.value = json;
-  const std::optional<RecordSet::Verdict> verdict =
-      co_await commit_record(call.control, std::move(change), call.request.abandoned);
-  if (!verdict) co_return not_committed();
-  if (verdict->outcome != RecordSet::Outcome::changed) co_return refuse_definition(*verdict);
-  const std::vector<std::uint16_t> missing = co_await call.mirror->announce_change();
-  Json answer = definition_json({name, 0, json});
-  if (json.empty()) answer["deleted"] = true;
-  if (!missing.empty()) answer["missing"] = missing;
-  lock.reset();  // The search for doubts can read every device.
-  auto doubting = warn_of_definition(call.control, Bytes{kind}, name, std::move(json));
-  const std::vector<Bytes> warnings = co_await std::move(doubting);
+  DefinitionChange wanted{std::move(json), complete, *if_version};
+  RecordChange change{kind_in(call.request).kind, name, [&](const RecordSet::Entry& entry) {
+                        return decide_definition(&call, &wanted, entry.version);
+                      }};
+  Served<ChangedRecord> changed = co_await change_record(call, std::move(change));
+  if (!changed) co_return std::move(changed.error());
+  Json answer = definition_json({name, 0, wanted.stored});
+  if (wanted.stored.empty()) answer["deleted"] = true;
+  changed->add_missing_to(answer);
+  const std::vector<Bytes> warnings =
+      co_await warn_of_definition(call.control, kind, name, std::move(wanted.stored));
   if (!warnings.empty()) answer["warnings"] = warnings;
-  co_return reply(answer, is_new ? 201 : 200);
+  co_return reply(answer, changed->before.version == 0 ? 201 : 200);
 }
 
 }  // namespace
