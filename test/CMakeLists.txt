@@ -37,8 +37,8 @@ add_executable(naru_unit support/golden.cpp ${UNIT_SOURCES})
 compile_together(naru_unit)
 limit_memory(naru_unit)
 set_target_properties(naru_unit PROPERTIES UNITY_BUILD_MODE GROUP)
-set(LARGE_FOLDERS
-    "session/leader/lane|session/leader|session|api|app|net|sink|fleet|config|mqtt|replication")
+string(JOIN | LARGE_FOLDERS session/leader/lane session/leader session api services app net sink
+       fleet config mqtt replication)
 foreach(source IN LISTS UNIT_SOURCES)
   string(REGEX MATCH "^(broker/(${LARGE_FOLDERS})|[a-z]+)" group ${source})
   string(REPLACE / _ group ${group})

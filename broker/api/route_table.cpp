@@ -12,30 +12,32 @@
 #include "broker/api/ca/ca_routes.hpp"
 #include "broker/api/call/list_pieces.hpp"
 #include "broker/api/clients/client_routes.hpp"
-#include "broker/api/clients/delivery_explanation.hpp"
+#include "broker/api/clients/client_trace.hpp"
+#include "broker/api/cluster/balance_step.hpp"
 #include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/api/commands/command_routes.hpp"
 #include "broker/api/devices/device_list.hpp"
 #include "broker/api/devices/device_routes.hpp"
-#include "broker/api/devices/unknown_names.hpp"
+#include "broker/api/devices/position_list.hpp"
+#include "broker/api/erasure/erasure_calls.hpp"
 #include "broker/api/erasure/erasure_routes.hpp"
 #include "broker/api/firmware/firmware_routes.hpp"
 #include "broker/api/history/history_routes.hpp"
 #include "broker/api/metrics/metric_routes.hpp"
+#include "broker/api/peer_calls.hpp"
 #include "broker/api/records/record_routes.hpp"
 #include "broker/api/sinks/sink_routes.hpp"
 #include "broker/api/streams/stream_routes.hpp"
 #include "broker/api/streams/unread_letters.hpp"
 #include "broker/api/time_limit.hpp"
 #include "broker/api/topics/topic_routes.hpp"
-#include "broker/services/campaigns/rollout_calls.hpp"
-#include "broker/services/commands/sender_calls.hpp"
-#include "broker/services/devices/position_list.hpp"
-#include "broker/services/devices/tag_calls.hpp"
+#include "broker/calls/peer_call.hpp"
+#include "broker/records/mirror_calls.hpp"
+#include "broker/services/bans/ban_records.hpp"
+#include "broker/services/firmware/catalogue_changes.hpp"
 #include "broker/services/metrics/metric_history.hpp"
-#include "broker/services/streams/give_way_calls.hpp"
-#include "broker/services/streams/stream_bytes.hpp"
-#include "broker/services/streams/stream_starts.hpp"
+#include "broker/services/provisioning/enroll_device.hpp"
+#include "broker/services/sinks/sink_pause.hpp"
 #include "broker/session/leader/record_set.hpp"
 
 namespace naru::broker {
@@ -67,25 +69,6 @@ Answer warn_of_old_copy(Call call, HttpResponse response) {
   if (status && !status->has_majority)
     response.warning = R"(299 naru "this node has no majority, so its copy may be out of date")";
   co_return response;
-}
-
-// Peers send several calls to this one route.
-// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature of a route.
-Answer answer_fleet_peer(Call call) {
-  const Json request = parse_json(call.request.body).value_or(Json{});
-  if (request.contains("find_names")) return answer_names_call(call.control, request);
-  if (request.at("op") == "tags") return answer_tags_call(call.control, request);
-  if (request.at("op") == "sender") return answer_sender_call(call.control, request);
-  if (request.at("op") == "bytes") return answer_bytes_call(call.control, request);
-  if (request.at("op") == "starts") return answer_starts_call(call.control, request);
-  if (request.at("op") == "yield") return answer_yield_call(call.control, request);
-  if (request.at("op") == "give_way") return answer_give_way_call(call.control, request);
-  if (request.at("op") == "denial") return answer_denial_call(call.control, request);
-  if (request.at("op") == "ban_count") return answer_ban_count_call(call.control, request);
-  if (request.at("op") == "judge") return answer_judge_call(call.control, request);
-  if (request.at("op") == "ticket") return answer_ticket_call(call.control, request);
-  if (request.at("op") == "versions") return answer_versions_call(call.control, request);
-  return answer_command_call(call.control, request);
 }
 
 // clang-format off
@@ -546,21 +529,20 @@ constexpr auto rows = std::to_array<RouteRow>({
    {"resumeSink", "Resume a sink", "SinkSwitch"}, "local"},
   {"POST", "v1/sinks/{sink}/rewind", rewind_sink, Role::operate,
    {"rewindSink", "Send a sink's records again from a time", "SinkRewind"}, "to dry_run"},
-  {"GET", "v1/internal/records", list_record_changes, Role::peer, {}, "since"},
-  {"POST", "v1/internal/records/refresh", refresh_records, Role::peer, {}},
-  {"POST", "v1/internal/ca/enroll", enroll_device, Role::peer, {}, "", {.key = record_set}},
-  {"POST", "v1/internal/sink-pauses/{sink}", store_sink_pause, Role::peer, {}, "",
+  {"GET", "v1/internal/records", answer_call<ReadRecordChanges>, Role::peer, {}, "since"},
+  {"POST", "v1/internal/records/refresh", answer_call<RefreshRecords>, Role::peer, {}},
+  {"POST", "v1/internal/ca/enroll", answer_call<EnrollDevice>, Role::peer, {}, "", {.key = record_set}},
+  {"POST", "v1/internal/sink-pauses/{sink}", answer_call<StoreSinkPause>, Role::peer, {}, "",
    {.key = record_set}},
-  {"PUT", "v1/internal/flapping-bans/{client_id}", store_flapping_ban, Role::peer, {}, "",
+  {"PUT", "v1/internal/flapping-bans/{client_id}", answer_call<BanFlapping>, Role::peer, {}, "",
    {.key = record_set}},
-  {"PUT", "v1/internal/logouts/{id}", store_logout, Role::peer, {}, "", {.key = record_set}},
-  {"POST", "v1/internal/balance", answer_balance_peer, Role::peer, {}},
-  {"POST", "v1/internal/traces/{client_id}/{id}", answer_trace_peer, Role::peer, {},
+  {"POST", "v1/internal/balance", answer_call<StepBalance>, Role::peer, {}},
+  {"POST", "v1/internal/traces/{client_id}/{id}", answer_call<StepTrace>, Role::peer, {},
    "step remaining_ms payload_bytes"},
   {"POST", "v1/internal/backup", answer_backup_peer, Role::peer, {}},
-  {"POST", "v1/internal/erasures", answer_erasure_peer, Role::peer, {}},
-  {"PUT", "v1/internal/firmware", store_firmware_record, Role::peer, {}, "", {.key = record_set}},
-  {"POST", "v1/internal/fleet", answer_fleet_peer, Role::peer, {}},
+  {"POST", "v1/internal/erasures", answer_call<EraseRecords>, Role::peer, {}},
+  {"PUT", "v1/internal/firmware", answer_call<RecordFirmware>, Role::peer, {}, "", {.key = record_set}},
+  {"POST", "v1/internal/fleet", answer_peer_call, Role::peer, {}},
 });
 // clang-format on
 

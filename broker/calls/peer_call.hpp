@@ -35,7 +35,7 @@ HttpRequest encode_request(const typename C::Request& request) {
     return C::to_request(request);
   } else {
     Json body = request;
-    if (!C::op.empty()) body["op"] = C::op;
+    body["op"] = C::op;
     return make_request("POST", Bytes{peer_call_path}, dump(body));
   }
 }

@@ -17,6 +17,7 @@
 #include "broker/net/http/json_text.hpp"
 
 template <class T>
+  requires(!std::same_as<T, naru::broker::Json>)  // Or a Json would convert to it in two ways.
 struct nlohmann::adl_serializer<std::optional<T>> {
   static void to_json(naru::broker::Json& json, const std::optional<T>& value) {
     if (value) json = *value;

@@ -85,7 +85,7 @@ Answer create_token(Call call) {
   Json answer = token_json(*token);
   answer["token"] = secret;
   if (!token->aws_secret.empty()) answer["aws_secret_access_key"] = token->aws_secret;
-  Served<ChangedRecord> changed = co_await store_token(std::move(call), *token);
+  Served<ChangedRecord> changed = co_await store_token(std::move(call), &*token);
   if (!changed) co_return std::move(changed.error());
   changed->add_missing_to(answer);
   co_return reply(answer, 201);

@@ -6,8 +6,8 @@
 // Called on the cluster's thread. Owned by Node.
 #pragma once
 
+#include "broker/app/endpoint/api_endpoint.hpp"
 #include "broker/app/membership/cluster_membership.hpp"
-#include "broker/app/node/api_endpoint.hpp"
 #include "broker/app/node/pulse.hpp"
 #include "broker/app/store/disk_watch.hpp"
 #include "broker/app/store/node_clock.hpp"

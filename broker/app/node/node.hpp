@@ -11,9 +11,9 @@
 #include <string>
 #include <vector>
 
+#include "broker/app/housekeeping/housekeeper.hpp"
 #include "broker/app/node/bridge_services.hpp"
 #include "broker/app/node/cluster_services.hpp"
-#include "broker/app/node/housekeeper.hpp"
 #include "broker/app/node/node_control.hpp"
 #include "broker/app/node/node_variation.hpp"
 #include "broker/app/node/shard_services.hpp"
@@ -65,9 +65,10 @@ class Node {
   StoreThreads threads_;
   Shards shards_;
   std::vector<OpenListener> listeners_;
-  ApiEndpoint api_{[this](const Bytes& client_id, const Bytes& user) {
+  Services services_{[this](const Bytes& client_id, const Bytes& user) {
     return bridge_services_.connect_here(client_id, user);
   }};
+  ApiEndpoint api_{services_};
   ConnectionDoor limiter_{config_};
   ResourceWatch resources_{config_, shards_, limiter_};
   AccessChecks access_{config_, clock_, gate_, shards_};
@@ -75,7 +76,7 @@ class Node {
   ShardServices shard_services_{
       clock_,   store_,      threads_,
       shards_,  membership_, access_,
-      limiter_, api_,        [this](Instant now) { housekeeper_.on_shard_turn(now); }};
+      limiter_, services_,   [this](Instant now) { housekeeper_.on_shard_turn(now); }};
   BridgeServices bridge_services_{clock_.system(), shards_, limiter_};
   ClusterServices cluster_services_;
   Bridges bridges_{bridge_services_};
@@ -90,7 +91,7 @@ class Node {
                            shards_,  rules_,      resources_,
                            control_, membership_, access_.key_sets(),
                            status_,  reloader_,   threads_,
-                           api_};
+                           services_};
   Pulse pulse_;
   bool is_stopped_ = false;
 };

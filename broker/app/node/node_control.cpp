@@ -13,6 +13,7 @@
 #include "broker/app/backup/cluster_backup.hpp"
 #include "broker/app/store/backup.hpp"
 #include "broker/app/store/backup_series.hpp"
+#include "broker/app/store/node_id_text.hpp"
 #include "storage/base/log.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -275,7 +276,7 @@ awaitable<Result<BackupTold>> NodeControl::back_up_in_series(std::string directo
 }
 
 awaitable<HttpResponse> NodeControl::answer_backup_step(Bytes body) {
-  return backup_source_.answer(parse_json(body).value_or(Json{}));
+  return backup_source_.answer_step(std::move(body));
 }
 
 // ---- other nodes -------------------------------------------------------------------------------

@@ -12,9 +12,9 @@
 #include "broker/app/access/access_checks.hpp"
 #include "broker/app/access/connection_door.hpp"
 #include "broker/app/membership/cluster_membership.hpp"
-#include "broker/app/node/api_endpoint.hpp"
 #include "broker/app/store/node_clock.hpp"
 #include "broker/app/store/store_threads.hpp"
+#include "broker/services/services.hpp"
 
 namespace naru::broker {
 
@@ -22,7 +22,7 @@ class ShardServices final : public ShardHost {
  public:
   ShardServices(const NodeClock& clock, NodeStore& store, const StoreThreads& threads,
                 const Shards& shards, const ClusterMembership& membership, AccessChecks& access,
-                ConnectionDoor& limiter, ApiEndpoint& api, std::function<void(Instant)> on_turn)
+                ConnectionDoor& limiter, Services& services, std::function<void(Instant)> on_turn)
       : clock_(clock),
         store_(store),
         threads_(threads),
@@ -30,7 +30,7 @@ class ShardServices final : public ShardHost {
         membership_(membership),
         access_(access),
         limiter_(limiter),
-        api_(api),
+        services_(services),
         on_turn_(std::move(on_turn)),
         pressure_([&shards] { std::ranges::for_each(shards, &Shard::give_turn); }) {}
 
@@ -66,10 +66,10 @@ class ShardServices final : public ShardHost {
     access_.denied_users().add(denials, now());
   }
   void provision(std::uint16_t shard, ProvisioningRequest request) override {
-    api_.provision(*shards_[shard], std::move(request));
+    services_.provision(*shards_[shard], std::move(request));
   }
   void send_command(std::uint16_t shard, PublishedCommand command) override {
-    api_.send_command(*shards_[shard], std::move(command));
+    services_.send_command(*shards_[shard], std::move(command));
   }
 
   ConnectionQuota::Refusal admit_connection(int fd, Listener& to, BytesView address) override {
@@ -91,7 +91,7 @@ class ShardServices final : public ShardHost {
   const ClusterMembership& membership_;
   AccessChecks& access_;
   ConnectionDoor& limiter_;
-  ApiEndpoint& api_;
+  Services& services_;
   const std::function<void(Instant)> on_turn_;
   NodePressure pressure_;
 };

@@ -1,12 +1,11 @@
 #include "broker/app/status/node_status.hpp"
 #include "broker/app/access/denied_users.hpp"
 
-#include <array>
-#include <cstdio>
 #include <utility>
 
 #include "broker/app/membership/damage_repair.hpp"
 #include "broker/app/reload/reloader.hpp"
+#include "broker/app/store/node_id_text.hpp"
 #include "broker/app/watch/certificate_status.hpp"
 #include "broker/calls/member_names.hpp"
 #include "broker/calls/node_health.hpp"
@@ -126,12 +125,6 @@ std::vector<NodeFacts::Bridge> gather_bridges(const NodeStatus& node) {
 }
 
 }  // namespace
-
-std::string node_id_text(std::uint64_t node) {
-  std::array<char, 17> text{};
-  std::snprintf(text.data(), text.size(), "%016llx", static_cast<unsigned long long>(node));
-  return text.data();
-}
 
 std::vector<std::string> NodeStatus::own_warnings(const NodeFacts& facts) const {
   std::vector<std::string> warnings = describe_repaired(config);

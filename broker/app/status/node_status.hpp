@@ -27,9 +27,6 @@ namespace naru::broker {
 class DeniedUsers;
 class Reloader;
 
-// Returns a node's id as 16 hexadecimal digits.
-std::string node_id_text(std::uint64_t node);
-
 struct NodeStatus {
   NodeFacts gather() const;
   std::vector<std::string> own_warnings(const NodeFacts& facts) const;  // See Control.

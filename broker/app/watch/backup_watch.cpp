@@ -5,8 +5,8 @@
 
 #include <boost/asio/post.hpp>
 
-#include "broker/app/status/node_status.hpp"
 #include "broker/app/store/backup_series.hpp"
+#include "broker/app/store/node_id_text.hpp"
 #include "broker/text/format_utc.hpp"
 
 namespace naru::broker {

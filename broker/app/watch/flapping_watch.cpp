@@ -3,7 +3,7 @@
 
 #include <utility>
 
-#include "broker/api/clients/flapping_clients.hpp"
+#include "broker/services/clients/flapping_clients.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {

@@ -85,7 +85,7 @@ std::optional<Json> AuditLog::begin(const HttpRequest& request, BytesView operat
   if (auto body = shows_body ? parse_json_except_shapes(request.body) : std::nullopt) {
     record["body"] = audited_fields(std::move(*body), true);
   }
-  return std::make_optional(std::move(record));
+  return record;
 }
 
 void AuditLog::record_denial(const HttpRequest& request, BytesView operation, unsigned status) {

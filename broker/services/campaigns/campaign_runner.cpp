@@ -82,7 +82,7 @@ awaitable<Duration> CampaignRunner::do_round() {
     }
     if (campaign.stage == Stage::held) {
       // Counting a rollout keeps its results.
-      co_await pace_of(campaign).stages.step(&control_, &api_, &campaign);
+      co_await pace_of(campaign).stages.step(&control_, &campaign);
       continue;
     }
     if (campaign.ended_at == 0 && campaign.stage != Stage::preparing) {
@@ -140,7 +140,7 @@ awaitable<Duration> CampaignRunner::advance(Campaign campaign) {
   using Step = RolloutSteps::Result;
   Step step = Step::idle;
   if (was_open && campaign.rollout) {
-    step = co_await pace->stages.step(&control_, &api_, &campaign);
+    step = co_await pace->stages.step(&control_, &campaign);
   }
   Duration rest = step == Step::idle || step == Step::failed ? busy_round : Duration{0};
   if (step >= Step::changed) co_return rest;

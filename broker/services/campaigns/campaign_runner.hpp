@@ -26,8 +26,6 @@ class CampaignRunner {
   CampaignRunner(boost::asio::io_context& context, Control& control)
       : control_(control), timer_(context) {}
 
-  // Events are published by requests to this handler. Call it first.
-  void publish_through(Handler api) { api_ = std::move(api); }
   awaitable<void> run();  // Until stop().
   // One round of run(), for the simulator. Returns how soon it wants to be called again.
   awaitable<Duration> do_round();
@@ -68,7 +66,6 @@ class CampaignRunner {
                                std::uint64_t first, std::size_t count);
 
   Control& control_;
-  Handler api_;
   boost::asio::steady_timer timer_;
   std::map<Bytes, Pace> paces_;  // By campaign.
   std::map<Bytes, std::weak_ptr<void>> locks_;

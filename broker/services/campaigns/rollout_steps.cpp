@@ -1,5 +1,6 @@
 // broker/services/campaigns/rollout_steps.cpp
 #include "broker/services/campaigns/rollout_steps.hpp"
+#include "broker/services/publish/publish_message.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -43,18 +44,17 @@ awaitable<StepResult> follow_pause(Control* control, Campaign* campaign, Rollout
 }
 
 // Returns false if it must be repeated.
-awaitable<bool> announce_halt(const Handler* api, const Campaign* campaign, const Rollout* rollout,
+awaitable<bool> announce_halt(Control* control, const Campaign* campaign, const Rollout* rollout,
                               WallMillis now) {
   const Json event{{"campaign", campaign->id},
                    {"event", "paused"},
                    {"stage", rollout->open + 1},
                    {"reason", rollout->halt_reason},
                    {"at", now}};
-  const Json publish{
-      {"topic", event_topic("rollouts", campaign->id)}, {"payload", dump(event)}, {"qos", 1}};
-  HttpRequest request = make_request("POST", "/v1/publish", dump(publish));
-  const HttpResponse response = co_await (*api)(std::move(request));
-  co_return response.status < 500;
+  PublishRequest message{event_topic("rollouts", campaign->id), dump(event)};
+  const Served<PublishResult> published =
+      co_await publish_message(own_call(control), std::move(message));
+  co_return published || published.error().status < 500;
 }
 
 }  // namespace
@@ -82,7 +82,7 @@ awaitable<bool> StageSurvey::count_batch(Control* control, const Campaign* campa
   co_return true;
 }
 
-awaitable<StepResult> RolloutSteps::step(Control* control, const Handler* api, Campaign* campaign) {
+awaitable<StepResult> RolloutSteps::step(Control* control, Campaign* campaign) {
   if (!campaign->rollout) co_return Result::idle;
   Rollout* const rollout = &*campaign->rollout;
   const bool is_running = campaign->stage == Campaign::Stage::running;
@@ -90,7 +90,7 @@ awaitable<StepResult> RolloutSteps::step(Control* control, const Handler* api, C
     co_return co_await follow_pause(control, campaign, rollout);
   }
   if (is_running && !rollout->is_announced) {
-    rollout->is_announced = co_await announce_halt(api, campaign, rollout, control->wall());
+    rollout->is_announced = co_await announce_halt(control, campaign, rollout, control->wall());
     if (!rollout->is_announced) co_return Result::failed;
     co_return co_await store_step(control, campaign);
   }

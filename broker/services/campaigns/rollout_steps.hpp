@@ -31,7 +31,7 @@ class RolloutSteps {
     failed,    // The same, after a pause.
   };
   // `api` takes the request that publishes an event. REQUIRES: the campaign has a rollout.
-  awaitable<Result> step(Control* control, const Handler* api, Campaign* campaign);
+  awaitable<Result> step(Control* control, Campaign* campaign);
   StageFiller& filler() { return filler_; }
 
  private:

@@ -45,14 +45,14 @@ Served<RecordDecision> decide_logout(const RecordMirror& mirror, WallMillis expi
 
 }  // namespace
 
-awaitable<Served<ChangedRecord>> store_token(Call call, const ApiToken& token) {
-  const auto decide = [record = encode_token_record(token)](
+awaitable<Served<ChangedRecord>> store_token(Call call, const ApiToken* token) {
+  const auto decide = [record = encode_token_record(*token)](
                           const RecordSet::Entry& entry) -> Served<RecordDecision> {
     if (entry.version == 0) return RecordDecision::put(record);
     return std::unexpected{
         refuse(409, "there is already a token '" + entry.name + "'; revoke it, or use a new name")};
   };
-  return change_credential(std::move(call), token_kind, token.name, decide_at_once(decide));
+  return change_credential(std::move(call), token_kind, token->name, decide_at_once(decide));
 }
 
 awaitable<Served<ChangedRecord>> delete_token(Call call, Bytes name, bool keeps_commands) {

@@ -16,7 +16,7 @@ struct ApiToken;
 struct ChangedRecord;
 
 // Refuses with 409 if the name has a token.
-awaitable<Served<ChangedRecord>> store_token(Call call, const ApiToken& token);
+awaitable<Served<ChangedRecord>> store_token(Call call, const ApiToken* token);
 // Refuses with 404 if there is no such token, and with 409 if its commands cannot be kept.
 awaitable<Served<ChangedRecord>> delete_token(Call call, Bytes name, bool keeps_commands);
 

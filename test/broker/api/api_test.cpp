@@ -115,7 +115,8 @@ class Node final : public Control {
 
   HttpResponse call(HttpRequest request) {
     HttpResponse response;
-    const Handler api = make_api(*this);
+    const ServiceSet services;
+    const Handler api = make_api(*this, nullptr, services);
     boost::asio::co_spawn(io, api(std::move(request)),
                           [&response](std::exception_ptr failure, HttpResponse answer) {
                             REQUIRE(failure == nullptr);

@@ -38,9 +38,7 @@ void SimControl::spawn(awaitable<void> work) {
   });
 }
 
-broker::Handler SimControl::handler() {
-  return broker::make_api(*this, {.campaigns = &campaigns_});
-}
+broker::Handler SimControl::handler() { return broker::make_api(*this, nullptr, services_); }
 
 void SimControl::run_campaigns() {
   if (now() < campaign_round_at_) return;
@@ -49,7 +47,6 @@ void SimControl::run_campaigns() {
 }
 
 awaitable<void> SimControl::do_campaign_round() {
-  campaigns_.publish_through(handler());
   const Duration pause = co_await campaigns_.do_round();
   campaign_round_at_ = now() + std::min<Duration>(pause, Seconds{1});
 }

@@ -13,6 +13,7 @@
 #include "broker/calls/control.hpp"
 #include "broker/net/http/request_clock.hpp"
 #include "broker/services/campaigns/campaign_runner.hpp"
+#include "broker/services/set/service_set.hpp"
 #include "storage/base/rng.hpp"
 
 namespace naru::test {
@@ -86,6 +87,7 @@ class SimControl final : public broker::Control,
   Rng rng_;
   boost::asio::io_context context_{1};  // It outlives the coroutines in the following members.
   broker::CampaignRunner campaigns_{context_, *this};
+  const broker::ServiceSet services_{.campaigns = &campaigns_};
   Instant campaign_round_at_;
   std::multimap<Instant, Finish> sleepers_;
   std::map<std::uint64_t, Finish> commits_;  // By the number of their request to a shard.

@@ -60,7 +60,8 @@ class Node final : public Control {
     request.passed_on = passed_on;
     HttpResponse response;
     boost::asio::io_context io{1};
-    const Handler api = make_api(*this);
+    const ServiceSet services;
+    const Handler api = make_api(*this, nullptr, services);
     boost::asio::co_spawn(io, api(std::move(request)),
                           [&response](std::exception_ptr failure, HttpResponse told) {
                             REQUIRE(failure == nullptr);

@@ -1,4 +1,4 @@
-// broker/app/node/housekeeper.hpp
+// broker/app/housekeeping/housekeeper.hpp
 //
 // Housekeeper is the thread that does a node's periodic work: it checks memory and disk space,
 // stores the time, applies stream retention, refreshes lookup tables, JWT keys and certificates,
@@ -25,14 +25,14 @@
 
 namespace naru::broker {
 
-class ApiEndpoint;
+class Services;
 
 class Housekeeper {
  public:
   Housekeeper(const Config& config, NodeClock& clock, NodeStore& store, const Shards& shards,
               RuleBook& rules, ResourceWatch& resources, Control& control,
               const ClusterMembership& membership, KeySetFetcher& key_sets, NodeStatus& status,
-              Reloader& reloader, const StoreThreads& threads, ApiEndpoint& api)
+              Reloader& reloader, const StoreThreads& threads, Services& services)
       : config_(config),
         clock_(clock),
         store_(store),
@@ -45,7 +45,7 @@ class Housekeeper {
         status_(status),
         reloader_(reloader),
         threads_(threads),
-        api_(api),
+        services_(services),
         journal_(clock.system(), store, shards) {}
 
   void start();
@@ -77,7 +77,7 @@ class Housekeeper {
   NodeStatus& status_;
   Reloader& reloader_;
   const StoreThreads& threads_;
-  ApiEndpoint& api_;
+  Services& services_;
   JournalKeeper journal_;
   RateLimit flush_lines_{Seconds{600}};
   ClockKeeper::Shards clock_shards_;

@@ -1,4 +1,4 @@
-// broker/api/clients/flapping_clients.hpp
+// broker/services/clients/flapping_clients.hpp
 //
 // Finds and describes the clients that reconnect all the time. See ReconnectTracker for the rule.
 //

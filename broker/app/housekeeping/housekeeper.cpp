@@ -1,14 +1,12 @@
-#include "broker/app/node/housekeeper.hpp"
+#include "broker/app/housekeeping/housekeeper.hpp"
 
 #include <algorithm>
 
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
 
-#include "broker/api/clients/flapping_clients.hpp"
 #include "broker/api/streams/stream_routes.hpp"
 #include "broker/app/membership/damage_repair.hpp"
-#include "broker/app/node/api_endpoint.hpp"
 #include "broker/app/pipeline/left_event_streams.hpp"
 #include "broker/app/reload/reloader.hpp"
 #include "broker/app/store/node_retention.hpp"
@@ -16,6 +14,8 @@
 #include "broker/app/store/space_keeper.hpp"
 #include "broker/app/store/store_verifier.hpp"
 #include "broker/app/watch/early_trim.hpp"
+#include "broker/services/clients/flapping_clients.hpp"
+#include "broker/services/services.hpp"
 #include "broker/services/streams/stream_bytes.hpp"
 #include "storage/base/log.hpp"
 
@@ -48,10 +48,10 @@ awaitable<void> watch_rules(Control* control, RuleWatch* watch, Instant now) {
   watch->update(rules, now);
 }
 
-awaitable<void> watch_flapping(Control* control, FlappingWatch* watch, ApiEndpoint* api) {
+awaitable<void> watch_flapping(Control* control, FlappingWatch* watch, Services* services) {
   std::vector<FlappingClient> clients = co_await ask_flapping(control);
   watch->update(clients);
-  api->keep_records(std::move(clients));
+  services->keep_records(std::move(clients));
 }
 
 }  // namespace
@@ -177,7 +177,7 @@ void Housekeeper::do_round(std::uint64_t round) {
   }
   if (round % flapping_watch_rounds == 0) {
     boost::asio::co_spawn(shards_[0]->context(),
-                          watch_flapping(&control_, &status_.flapping_watch, &api_),
+                          watch_flapping(&control_, &status_.flapping_watch, &services_),
                           boost::asio::detached);
   }
   if (membership_.settings && round % settings_check_rounds == 1) {

@@ -1,0 +1,155 @@
+// broker/services/services.cpp
+#include "broker/services/services.hpp"
+
+#include <boost/asio/co_spawn.hpp>
+#include <boost/asio/detached.hpp>
+#include <boost/asio/use_future.hpp>
+
+#include "broker/config/builtin_streams.hpp"
+#include "broker/records/record_mirror.hpp"
+#include "broker/services/audit/audit_log.hpp"
+#include "broker/services/bans/ban_keeper.hpp"
+#include "broker/services/campaigns/campaign_runner.hpp"
+#include "broker/services/commands/published_commands.hpp"
+#include "broker/services/firmware/firmware_service.hpp"
+#include "broker/services/metrics/metric_history.hpp"
+#include "broker/services/provisioning/provisioner.hpp"
+#include "broker/services/tokens/limited_token_feed.hpp"
+#include "broker/services/tokens/token_keeper.hpp"
+#include "broker/session/front/front.hpp"
+
+namespace naru::broker {
+
+struct Services::Parts {
+  Parts(const Config& its_config, const Shards& all_shards, Control& its_control, Access its_access)
+      : config(its_config),
+        shards(all_shards),
+        control(its_control),
+        access(std::move(its_access)) {
+    mirror.on_confirmed([this](StoreMillis asked_at) {
+      return limited_tokens.publish(mirror.version(), asked_at);
+    });
+  }
+
+  void on_changes(const RecordMirror::Records& changes) {
+    limited_tokens.update(changes);
+    if (access.registry == nullptr || !access.registry->update(changes)) return;
+    post_to_all(shards, [](ShardCore& core) {
+      core.front().device_access().review();
+      core.front().handshake().on_registry_read();
+    });
+  }
+
+  template <class Value>
+  void spawn(awaitable<Value> work) {
+    boost::asio::co_spawn(first.context(), std::move(work), boost::asio::detached);
+  }
+
+  const Config& config;
+  const Shards& shards;
+  Control& control;
+  const Access access;
+  Shard& first = *shards.front();
+  LimitedTokenFeed limited_tokens{control};
+  RecordMirror mirror{control, identity_kind,
+                      [this](const RecordMirror::Records& changes) { on_changes(changes); }};
+  AuditLog audit{first.context(), control, defined_builtin_stream(config, audit_events)};
+  BanKeeper bans{control, mirror, audit};
+  TokenKeeper tokens{control, mirror};
+  MetricHistory history{control};
+  // These two have timers or sockets of shard 0, so close() destroys them.
+  std::unique_ptr<CampaignRunner> campaigns =
+      std::make_unique<CampaignRunner>(first.context(), control);
+  std::unique_ptr<FirmwareService> firmware;     // Null without firmware_url.
+  std::unique_ptr<PublishedCommands> published;  // Null before start().
+  std::unique_ptr<Provisioner> provisioner;      // Null without a device CA.
+};
+
+Services::Services(LocalConnect connect) : connect_(std::move(connect)) {}
+Services::~Services() = default;
+
+RecordMirror& Services::mirror() { return parts_->mirror; }
+
+Result<void> Services::open(const Config& config, const Shards& shards, Control& control,
+                            Access access) {
+  parts_ = std::make_unique<Parts>(config, shards, control, std::move(access));
+  Parts& parts = *parts_;
+  auto firmware = FirmwareService::open(config, parts.first, control, parts.mirror);
+  if (!firmware) return firmware.error();
+  parts.firmware = std::move(*firmware);
+  set_ = {.audit = &parts.audit,
+          .campaigns = parts.campaigns.get(),
+          .history = &parts.history,
+          .connect = &connect_,
+          .registry = parts.access.registry,
+          .firmware = parts.firmware ? &parts.firmware->files() : nullptr};
+  if (set_.registry != nullptr)
+    parts.provisioner = std::make_unique<Provisioner>(control, parts.mirror, set_);
+  return {};
+}
+
+void Services::start(const Handler& api, bool has_api_listener) {
+  Parts& parts = *parts_;
+  parts.published =
+      std::make_unique<PublishedCommands>(parts.control, api, parts.config.api_request_rate);
+  // A single node has the records itself, so no valid token is ever turned down.
+  if (parts.config.cluster.name.empty())
+    boost::asio::co_spawn(parts.first.context(), parts.mirror.refresh(), boost::asio::use_future)
+        .wait();
+  parts.spawn(parts.mirror.follow(has_api_listener || parts.provisioner || parts.firmware));
+  parts.spawn(parts.campaigns->run());
+  if (has_api_listener) parts.spawn(parts.history.run());
+}
+
+Result<void> Services::serve_firmware(std::vector<PublicSocket> sockets) {
+  return parts_->firmware ? parts_->firmware->start(std::move(sockets)) : Result<void>{};
+}
+
+void Services::stop() {
+  if (!parts_) return;
+  parts_->mirror.stop();
+  parts_->campaigns->stop();
+  parts_->history.stop();
+  if (parts_->provisioner) parts_->provisioner->stop();
+  if (parts_->published) parts_->published->stop();
+  if (parts_->firmware) parts_->firmware->stop();
+}
+
+void Services::close() {
+  if (!parts_) return;
+  parts_->firmware.reset();
+  parts_->campaigns.reset();
+}
+
+void Services::keep_records(std::vector<FlappingClient> flapping) {
+  const Access& access = parts_->access;
+  parts_->spawn(
+      parts_->bans.run({std::move(flapping), access.flapping_ban(), access.gate->bans()}));
+  parts_->spawn(parts_->tokens.run());
+}
+
+void Services::provision(Shard& shard, ProvisioningRequest request) {
+  const auto respond = [&shard, connection = request.connection](const std::exception_ptr&,
+                                                                 ProvisioningResponse response) {
+    shard.post([connection, response = std::move(response)](ShardCore& core) {
+      core.front().device_access().on_response(connection, response);
+    });
+  };
+  parts_->first.post([this, request = std::move(request), respond](ShardCore&) {
+    boost::asio::co_spawn(parts_->first.context(), parts_->provisioner->answer(request), respond);
+  });
+}
+
+void Services::send_command(Shard& shard, PublishedCommand command) {
+  const auto request = std::make_shared<const PublishedCommand>(std::move(command));
+  const auto respond = [&shard, request](const std::exception_ptr&, CommandAnswer answer) {
+    shard.post([request, answer = std::move(answer)](ShardCore& core) {
+      core.front().command_requests().on_answer(*request, answer, core.live());
+    });
+  };
+  parts_->first.post([this, request, respond](ShardCore&) {
+    boost::asio::co_spawn(parts_->first.context(), parts_->published->answer(request), respond);
+  });
+}
+
+}  // namespace naru::broker

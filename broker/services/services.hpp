@@ -1,0 +1,61 @@
+// broker/services/services.hpp
+//
+// Services owns, starts and stops what runs on shard 0 without a request: the mirror of the
+// records, campaigns, the keepers of bans and tokens, the history of metrics, provisioning,
+// firmware, and the commands that MQTT clients publish. Routes reach them through set().
+//
+// Owned by Node. Called on the main thread, except where a function says otherwise. Shard 0 must
+// end before close().
+#pragma once
+
+#include <memory>
+
+#include "broker/auth/gate.hpp"
+#include "broker/config/config.hpp"
+#include "broker/net/http/http_server.hpp"
+#include "broker/services/set/service_set.hpp"
+#include "broker/session/leader/reconnect_tracker.hpp"
+#include "broker/shard/loop/shards.hpp"
+
+namespace naru::broker {
+
+class Control;
+class RecordMirror;
+
+class Services {
+ public:
+  explicit Services(LocalConnect connect);
+  ~Services();
+
+  struct Access {
+    const Gate* gate = nullptr;
+    DeviceRegistry* registry = nullptr;    // Null without a device CA.
+    std::function<Millis()> flapping_ban;  // Returns the option's present value.
+  };
+  // Makes the services. The arguments must outlive them, and every other function needs this first.
+  Result<void> open(const Config& config, const Shards& shards, Control& control, Access access);
+  const ServiceSet& set() const { return set_; }
+  RecordMirror& mirror();
+
+  // The command of an MQTT client goes through `api`, like any caller's, for its limits and audit.
+  void start(const Handler& api, bool has_api_listener);
+  Result<void> serve_firmware(std::vector<PublicSocket> sockets);
+  // Both do nothing before open(). stop() is called on shard 0.
+  void stop();
+  void close();
+
+  // Starts a round of the BanKeeper and the TokenKeeper. Called on shard 0.
+  void keep_records(std::vector<FlappingClient> flapping);
+  // Both post the answer to the shard. Any thread. REQUIRES: start() has returned.
+  void provision(Shard& shard, ProvisioningRequest request);  // REQUIRES: there is a device CA.
+  void send_command(Shard& shard, PublishedCommand command);
+
+ private:
+  struct Parts;
+
+  const LocalConnect connect_;
+  ServiceSet set_;
+  std::unique_ptr<Parts> parts_;  // Null before open().
+};
+
+}  // namespace naru::broker
