@@ -3,7 +3,7 @@
 // DownloadServer serves the listeners with `protocol http_firmware`. It has a thread of its own
 // with a low priority, so that TLS and the reading of files take no time from MQTT.
 //
-// Does IO. Owned by ApiEndpoint. A download holds one piece of 32 KiB and two descriptors.
+// Does IO. Owned by FirmwareService. A download holds one piece of 32 KiB and two descriptors.
 #pragma once
 
 #include <thread>

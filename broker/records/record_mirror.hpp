@@ -8,7 +8,7 @@
 // records written and deleted since the last one. The leader remembers only recent deletions, so if
 // its count differs afterwards, everything is fetched again.
 //
-// Used on shard 0. Owned by ApiEndpoint. In memory only, and bounded by RecordSet::own_capacity.
+// Used on shard 0. Owned by Services. In memory only, and bounded by RecordSet::own_capacity.
 #pragma once
 
 #include <map>

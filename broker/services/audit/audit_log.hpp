@@ -8,7 +8,7 @@
 // A refused call has a short record, and each caller has a budget for those, so that refusals
 // cannot push the changes out of the stream. All callers without a credential share one budget.
 //
-// Used on shard 0. Owned by ApiEndpoint. Bounded by one record for each request in progress, and by
+// Used on shard 0. Owned by Services. Bounded by one record for each request in progress, and by
 // those that still wait for their commit. It remembers the budgets of 4,096 callers.
 #pragma once
 

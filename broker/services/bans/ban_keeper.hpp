@@ -4,7 +4,7 @@
 // the lanes that this node leads. While the node leads the record set, it also deletes the records
 // of expired bans, which have had no effect since their expiry.
 //
-// Used on shard 0. Owned by ApiEndpoint. One round runs at a time, and does a bounded amount.
+// Used on shard 0. Owned by Services. One round runs at a time, and does a bounded amount.
 #pragma once
 
 #include "broker/auth/ban_list.hpp"

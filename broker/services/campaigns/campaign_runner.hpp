@@ -4,7 +4,7 @@
 // withdraws one batch of commands and then stores the campaign's position with a conditional write.
 // The next leader, or the next run, repeats at most that batch.
 //
-// Used on shard 0. Owned by ApiEndpoint. It keeps 200 ended campaigns or two million of their
+// Used on shard 0. Owned by Services. It keeps 200 ended campaigns or two million of their
 // devices, for command_retention at most.
 #pragma once
 

@@ -4,7 +4,7 @@
 // sender's grant. The command therefore has the API's limits and audit record, and reaches the
 // leader of its lane as any request does.
 //
-// Used on shard 0. Owned by ApiEndpoint. Bounded by one request for each connection.
+// Used on shard 0. Owned by Services. Bounded by one request for each connection.
 #pragma once
 
 #include "broker/calls/call.hpp"

@@ -2,7 +2,7 @@
 //
 // FirmwareFiles lets the routes use the FirmwareStore, whose calls block, on a thread of its own.
 //
-// Used on shard 0. Owned by ApiEndpoint, which destroys it after shard 0 has ended. It takes two
+// Used on shard 0. Owned by FirmwareService, and destroyed after shard 0 has ended. It takes two
 // uploads at a time, each with one part in memory.
 #pragma once
 

@@ -2,7 +2,7 @@
 //
 // FirmwareService builds the store of firmware files and the server of their downloads.
 //
-// Owned by ApiEndpoint. Called on the main thread, except where a function says otherwise.
+// Owned by Services. Called on the main thread, except where a function says otherwise.
 #pragma once
 
 #include "broker/calls/call.hpp"

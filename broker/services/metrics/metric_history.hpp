@@ -3,7 +3,7 @@
 // MetricHistory samples this node's traffic every five seconds, and keeps the last hour in memory.
 // All nodes sample at the same wall times, so their samples can be added.
 //
-// Used on shard 0. Owned by ApiEndpoint. Bounded by 720 samples.
+// Used on shard 0. Owned by Services. Bounded by 720 samples.
 #pragma once
 
 #include <deque>

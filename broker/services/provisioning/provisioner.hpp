@@ -4,7 +4,7 @@
 // here, and has the leader of the record set register it. A private key never leaves this node,
 // except to its device.
 //
-// Used on shard 0. Owned by ApiEndpoint. Bounded by a rate for each credential and by pending_max.
+// Used on shard 0. Owned by Services. Bounded by a rate for each credential and by pending_max.
 #pragma once
 
 #include "broker/calls/call.hpp"

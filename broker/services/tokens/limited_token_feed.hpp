@@ -4,7 +4,7 @@
 // The shards trust that list for a lease, which each refresh of the record mirror renews. A node
 // that cannot learn of a revocation therefore stops delivering the commands of such tokens.
 //
-// Used on shard 0. Owned by ApiEndpoint. Bounded by the tokens in the record set.
+// Used on shard 0. Owned by Services. Bounded by the tokens in the record set.
 #pragma once
 
 #include "broker/records/record_mirror.hpp"

@@ -4,7 +4,7 @@
 // expired. It deletes a logout once its JWT has expired. Two rounds, an hour apart, must agree, so
 // a clock that is briefly wrong deletes nothing.
 //
-// Used on shard 0. Owned by ApiEndpoint. It acts only on the leader of the record set.
+// Used on shard 0. Owned by Services. It acts only on the leader of the record set.
 #pragma once
 
 #include "broker/records/record_mirror.hpp"
