@@ -30,7 +30,7 @@ class RolloutSteps {
     changed,   // The campaign must be read again first.
     failed,    // The same, after a pause.
   };
-  // `api` takes the request that publishes an event. REQUIRES: the campaign has a rollout.
+  // REQUIRES: the campaign has a rollout.
   awaitable<Result> step(Control* control, Campaign* campaign);
   StageFiller& filler() { return filler_; }
 
