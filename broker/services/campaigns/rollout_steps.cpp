@@ -1,6 +1,5 @@
 // broker/services/campaigns/rollout_steps.cpp
 #include "broker/services/campaigns/rollout_steps.hpp"
-#include "broker/services/publish/publish_message.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -8,6 +7,7 @@
 #include "broker/services/campaigns/campaign_store.hpp"
 #include "broker/services/campaigns/rollout_calls.hpp"
 #include "broker/services/commands/command_request.hpp"
+#include "broker/services/publish/publish_message.hpp"
 #include "broker/session/topics/device_topics.hpp"
 #include "storage/base/log.hpp"
 #include "storage/tables/schema.hpp"
