@@ -26,7 +26,8 @@ awaitable<Served<StoreSinkPause::Reply>> StoreSinkPause::serve(Call call, Reques
   RecordChange change{.kind = storage::sink_pause_kind,
                       .name = std::move(pause.sink),
                       .decide = std::move(decide),
-                      .is_urgent = true};
+                      .is_urgent = true,
+                      .needs_mirror = false};
   Served<ChangedRecord> changed = co_await change_record(std::move(call), std::move(change));
   if (!changed) co_return std::unexpected{std::move(changed.error())};
   Reply stored;
