@@ -55,7 +55,6 @@ void LaneClients::take_over(const Presence& older, const hop::Attach& attach) {
 
 bool LaneClients::stays_beside(hop::Attach& attach) {
   if ((attach.protocol & hop::spares_session) == 0) return false;
-  attach.protocol ^= hop::spares_session;
   LaneState& lane = context_.led(cluster::lane_of(attach.client_id));
   const Client* const client = lane.find_client(attach.client_id);
   if (client == nullptr || !client->session || client->row.identity != attach.identity)

@@ -194,6 +194,7 @@ bool reclaims_client_id(const FleetSettings& fleet, const hop::Attach& attach) {
 }  // namespace
 
 void LaneClients::attach_now(hop::Attach& attach) {
+  attach.protocol &= static_cast<std::uint8_t>(~hop::spares_session);  // It is not stored.
   LaneState& lane = context_.led(cluster::lane_of(attach.client_id));
   Client* const client = lane.find_client(attach.client_id);
   hop::Attached answer{attach.connection, hop::AttachResult::accepted, false, 0, 0};
