@@ -38,7 +38,8 @@ class Car:
 
     def __init__(self, node, client, name="car", since=HOUR):
         self.node, self.client, self.name = node, client, name
-        self.start = self.now = now() - since
+        self.now = now() - since
+        self.start = self.now + 10_000  # The time of the first report.
         self.metres = 0
 
     def go(self, count, step=100, has_fix=True):
@@ -214,7 +215,8 @@ def test_every_node_keeps_a_token_to_its_device_and_times(start_cluster, join):
 
 def test_naru_prints_the_distance_and_warns_of_an_early_list(car):
     car.send(car.go(2, 0) + car.go(10) + car.go(2, 0))
-    printed = run_naru(car.node, "devices", "distance", "car", "--from", "-2h", "--to", "-58m")
+    limits = ("--from", str(car.start), "--to", "-58m")
+    printed = run_naru(car.node, "devices", "distance", "car", *limits)
     assert printed.returncode == 0 and "1000\todometer\tcomplete" in printed.stdout
     listed = run_naru(car.node, "devices", "trips", "car", "--to", "-1m")
     assert listed.returncode == 0 and "has not reported up to the end" in listed.stderr
