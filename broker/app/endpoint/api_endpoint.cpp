@@ -7,6 +7,7 @@
 #include "broker/api/login/staff_login.hpp"
 #include "broker/config/builtin_streams.hpp"
 #include "broker/dashboard/dashboard_files.hpp"
+#include "broker/services/provisioning/device_registry.hpp"
 
 namespace naru::broker {
 namespace {
