@@ -18,8 +18,14 @@ double heading_between(GeoPoint from, GeoPoint to) {
 }  // namespace
 
 FixGauge::FixGauge(Waypoints points, const SpeedGauge& speeds) : points_(points), speeds_(speeds) {
+  // A tracker that has lost its fix can repeat the last one, while its speeds show a way.
+  WallMillis fresh_at = 0;
   for (std::uint32_t i = 0; i < points.size(); ++i) {
-    if (points[i].has_fix) fixes_.push_back(i);
+    const Waypoint& each = points[i];
+    if (!each.has_fix) continue;
+    if (fixes_.empty() || each.speed.value_or(0) <= 0 || each.line_m > points[fixes_.back()].line_m)
+      fresh_at = each.at;
+    if (speeds.between(fresh_at, each.at).estimate <= parked_drift_m) fixes_.push_back(i);
   }
   if (fixes_.empty()) return;
   double straight = 0;

@@ -57,6 +57,21 @@ TEST_CASE("distance: an odometer counts across a rollover, a reset and wild read
   CHECK(metres({500'000, 500'100, 77'000'000, 77'000'100, 77'000'200}) == 300);
 }
 
+TEST_CASE("distance: a fix that repeats while the car drives does not measure its way") {
+  for (const WallMillis frozen_until : {WallMillis{700}, WallMillis{2'000}}) {
+    Car car;
+    car.trip = drive_definition(false);
+    double fixed = 0;
+    for (WallMillis at = 0; at <= 1'400; at += 10) {
+      const double speed = at > 60 && at <= 1'200 ? 14 : 0;
+      car.metres += at < 400 || at > 700 ? 10 * speed : -10 * speed;  // It turns back meanwhile.
+      if (at < 100 || at > frozen_until) fixed = car.metres;
+      car.report(at, speed * 3.6, fixed, {});
+    }
+    CHECK(car.distance(0, 1'300).status == waiting);
+  }
+}
+
 TEST_CASE("distance: two ranges divide the way between two readings") {
   Car car;
   car.report(0, 0, 0, 800'000);
