@@ -209,13 +209,16 @@ void Handshake::on_will_answered(Connection& c) {
 
 // Until the registry is read, any name may be that of a device. An unreplicated cluster has it on
 // one node, whose outage must not lock out every client; their names are checked when it returns.
+// A replicated node also waits for the bans and users that have changed while it was down.
 bool Handshake::awaits_registry() {
-  constexpr StoreMillis unreplicated_wait = 5'000;
+  constexpr StoreMillis wait_max = 5'000;
   const ShardSettings& settings = context_.settings;
-  if (!settings.fleet.credentials || settings.fleet.credentials->is_loaded()) return false;
-  if (settings.cluster.member == 0 || settings.cluster.is_replicated) return true;
+  const bool is_replicated = settings.cluster.is_replicated;
+  const bool lacks_devices = settings.fleet.credentials && !settings.fleet.credentials->is_loaded();
+  if (lacks_devices && (settings.cluster.member == 0 || is_replicated)) return true;
+  if (!lacks_devices && (!is_replicated || settings.fleet.are_definitions_confirmed)) return false;
   if (!first_wait_at_) first_wait_at_ = context_.store_now;
-  return context_.store_now < *first_wait_at_ + unreplicated_wait;
+  return context_.store_now < *first_wait_at_ + wait_max;
 }
 
 void Handshake::on_registry_read() {

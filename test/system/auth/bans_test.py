@@ -309,5 +309,5 @@ def test_a_node_that_was_down_learns_of_a_ban(start_cluster):
             return f"{connack(absent, client_id):#x}"
         return None
 
-    assert wait_until(lambda: code_of("old"), 60) == "0x8a"
-    wait_until(lambda: code_of("new") == "0x8a", 60)
+    assert wait_until(lambda: code_of("new"), 60) == "0x8a"  # Not even for a moment.
+    assert code_of("old") == "0x8a"
