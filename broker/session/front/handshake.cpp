@@ -35,7 +35,7 @@ namespace {
 // An epoch has the node's incarnation above this many bits, as in the epochs that a leader gives.
 constexpr unsigned epoch_counter_bits = 40;
 // How long a CONNECT waits for a replicated lane to elect a leader.
-constexpr Seconds leader_wait_max{5};
+constexpr Seconds leader_wait_ms_max{5};
 
 std::uint16_t shard_of_client(const ShardSettings& settings, BytesView client_id) {
   if (client_id.empty()) return settings.shard;
@@ -211,14 +211,16 @@ void Handshake::on_will_answered(Connection& c) {
 // one node, whose outage must not lock out every client; their names are checked when it returns.
 // A replicated node also waits for the bans and users that have changed while it was down.
 bool Handshake::awaits_registry() {
-  constexpr StoreMillis wait_max = 5'000;
+  constexpr std::uint64_t wait_ms_max = 5'000;
   const ShardSettings& settings = context_.settings;
   const bool is_replicated = settings.cluster.is_replicated;
   const bool lacks_devices = settings.fleet.credentials && !settings.fleet.credentials->is_loaded();
   if (lacks_devices && (settings.cluster.member == 0 || is_replicated)) return true;
   if (!lacks_devices && (!is_replicated || settings.fleet.are_definitions_confirmed)) return false;
-  if (!first_wait_at_) first_wait_at_ = context_.store_now;
-  return context_.store_now < *first_wait_at_ + wait_max;
+  // Store time leaps when the node learns how long it was down.
+  const auto now = static_cast<std::uint64_t>(context_.now.since_start / Millis{1});
+  if (!first_wait_at_) first_wait_at_ = now;
+  return now < *first_wait_at_ + wait_ms_max;
 }
 
 void Handshake::on_registry_read() {
@@ -339,7 +341,7 @@ void Handshake::attach(Connection& c, const mqtt::Connect& connect) {
   if (older == nullptr || older->is_closing()) context_.connections.add_unled(c);
   pending_connect(c).attach = std::move(request);
   c.reading.block(ReadBlock::failover);
-  c.reading.held_until = context_.now + leader_wait_max;
+  c.reading.held_until = context_.now + leader_wait_ms_max;
   timers_.schedule(c);
 }
 
