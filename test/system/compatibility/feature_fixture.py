@@ -4,8 +4,10 @@ An archive also has the device CA and its key, which signs nothing else.
 """
 
 import contextlib
+import json
 import socket
 import tempfile
+import time
 
 from certificates import openssl
 from cluster_actions import await_format, await_problem, naru
@@ -15,6 +17,7 @@ from narud_server import STATE_RULE, Server
 from release_files import extract
 from replicated_cluster import await_settled
 from replicated_fixture import make_nodes, start_all
+from stepped_clock import SteppedClock
 from store_fixture import SECTIONS, pack
 
 KINDS = ("node", "cluster")
@@ -67,14 +70,25 @@ def write_archives(stem, version, write, settings="", configure=lambda _nodes: N
 
 
 def start_from_backup(nodes, kind, backup):
-    """A restored cluster holds its unfinished commands. This releases them."""
+    """A restored cluster holds its unfinished commands. This releases them at the time of the
+    backup, because they have expired by today."""
     naru(nodes[0], BACKUP_COMMANDS[kind], "restore", backup, "--data", nodes[0].data)
+    if kind != "cluster":
+        start_all(nodes)
+        return
+    (manifest,) = backup.glob("*.json")
+    taken_at = max(part["taken_at"] for part in json.loads(manifest.read_text())["parts"])
+    clocks = [SteppedClock(node) for node in nodes]
+    for clock in clocks:
+        clock.set(round(taken_at / 1000 - time.time()) + 1)
     start_all(nodes)
-    if kind == "cluster":
-        await_problem(nodes[0], "held")
-        await_settled(nodes[:1], health="red")
-        naru(nodes[0], "held", "--release")
-        await_settled(nodes)
+    await_problem(nodes[0], "held")
+    await_settled(nodes[:1], health="red")
+    # `naru held --release` would refuse, because its own clock shows today.
+    assert nodes[0].api("POST", "/v1/held-commands/release")[0] == 200
+    for clock in clocks:
+        clock.set(0)
+    await_settled(nodes)
 
 
 @contextlib.contextmanager
