@@ -73,12 +73,14 @@ Answer BackupSource::answer_step(Bytes body) {
                                    : "another backup of the cluster is running");
   heard_at_ = node_.clock.now();
   if (step == "positions") co_return encode_reply<FindBackupPositions>(co_await positions());
-  if (step == "checkpoint")
-    co_return encode_reply<MakeBackupCopy>(co_await checkpoint(request->needed.value()));
+  if (step == "checkpoint") {
+    if (!request->needed) co_return refuse(400, "the checkpoint lacks its positions");
+    co_return encode_reply<MakeBackupCopy>(co_await checkpoint(*request->needed));
+  }
   if (step == "retained") co_return encode_reply<MakeBackupCopy>(co_await copy_retained());
   if (step == "read") {
-    co_return encode_reply<ReadBackupPiece>(
-        co_await read(request->file.value(), request->offset.value()));
+    if (!request->file || !request->offset) co_return refuse(400, "the read lacks its place");
+    co_return encode_reply<ReadBackupPiece>(co_await read(*request->file, *request->offset));
   }
   co_return encode_reply<SteerBackup>(co_await steer(step));
 }

@@ -35,6 +35,7 @@ awaitable<DiskYield> ask_disk_yield(Control* control, YieldRules rules) {
   co_return yield;
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature of a call.
 awaitable<Served<DiskYield>> MeasureYield::serve(Call call, Request request) {
   auto add = [rules = std::move(request.rules)](ShardCore& core, LaneState& lane, Reply& yield) {
     add_yield(core, lane, rules, yield);
@@ -52,6 +53,7 @@ awaitable<std::vector<Bytes>> order_give_way(Control* control, YieldRules rules,
   co_return ended;
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature of a call.
 awaitable<Served<ApplyGiveWay::Reply>> ApplyGiveWay::serve(Call call, Request request) {
   auto apply = [rules = std::move(request.rules), order = std::move(request.order)](
                    ShardCore& core, LaneState& lane, Reply& ended) {

@@ -15,6 +15,7 @@ awaitable<std::uint64_t> ask_stream_bytes(Control* control, Bytes stream, LaneSe
   co_return bytes;
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature of a call.
 awaitable<Served<SumStreamBytes::Reply>> SumStreamBytes::serve(Call call, Request request) {
   const auto add = [name = std::move(request.stream)](ShardCore&, LaneState& lane, Reply& sum) {
     const auto stream = lane.streams().find(name);

@@ -16,6 +16,7 @@ awaitable<std::vector<FirstOffset>> ask_stream_starts(Control* control) {
   co_return starts;
 }
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature of a call.
 awaitable<Served<ListStreamStarts::Reply>> ListStreamStarts::serve(Call call, Request request) {
   const auto add = [](ShardCore&, LaneState& lane, Reply& starts) {
     for (const auto& [name, stream] : lane.streams()) {
