@@ -69,7 +69,9 @@ void OdometerGauge::find_step() {
 bool OdometerGauge::has_moved_on(const Waypoint& first, const Waypoint& repeat) const {
   const Way by_speeds = speeds_.between(first.at, repeat.at);
   const Way by_fixes = fixes_.between(first.at, repeat.at);
-  if (by_speeds.min > error_m() && !(first.has_fix && repeat.has_fix)) return true;
+  // An odometer that never moves calibrates no speed. The estimate then takes the smallest unit.
+  const double driven = std::max(by_speeds.min, repeat.speed ? by_speeds.estimate / 2 : 0);
+  if (driven > error_m() && !(first.has_fix && repeat.has_fix)) return true;
   return by_fixes.min > error_m() + (by_speeds.estimate > error_m() ? 0 : departure_m_max);
 }
 

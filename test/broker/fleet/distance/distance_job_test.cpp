@@ -72,6 +72,13 @@ TEST_CASE("distance: a fix that repeats while the car drives does not measure it
   }
 }
 
+TEST_CASE("distance: the speeds alone reveal an odometer that has never moved") {
+  Car car;
+  for (WallMillis at = 0; at <= 1'400; at += 10)
+    car.report(at, at > 60 && at <= 1'260 ? 50 : 0, {}, 800'000);
+  CHECK(car.distance(0, 1'300).status == waiting);
+}
+
 TEST_CASE("distance: two ranges divide the way between two readings") {
   Car car;
   car.report(0, 0, 0, 800'000);
