@@ -36,7 +36,7 @@ struct Services::Parts {
     if (access.registry == nullptr || !access.registry->update(changes)) return;
     post_to_all(shards, [](ShardCore& core) {
       core.front().device_access().review();
-      core.front().handshake().on_registry_read();
+      core.front().handshake().on_records_read();
     });
   }
 

@@ -196,7 +196,7 @@ struct PendingConnect {
   Bytes packet;         // The body of the CONNECT.
   Bytes scram_user;     // The user that the client claims to be, not yet authenticated.
   Bytes scram_final;    // The server's final SCRAM message, which goes into the CONNACK.
-  Admission admission;  // Kept while CONNECT waits for acl_http_url or the device registry.
+  Admission admission;  // Kept while CONNECT waits for acl_http_url or the record set.
   hop::Attach attach;   // Kept while a replicated lane has no leader for it.
 };
 

@@ -210,20 +210,18 @@ void Handshake::on_will_answered(Connection& c) {
 // Until the registry is read, any name may be that of a device. An unreplicated cluster has it on
 // one node, whose outage must not lock out every client; their names are checked when it returns.
 // A replicated node also waits for the bans and users that have changed while it was down.
-bool Handshake::awaits_registry() {
-  constexpr std::uint64_t wait_ms_max = 5'000;
+bool Handshake::awaits_records() {
+  constexpr Seconds wait_max{5};
   const ShardSettings& settings = context_.settings;
   const bool is_replicated = settings.cluster.is_replicated;
   const bool lacks_devices = settings.fleet.credentials && !settings.fleet.credentials->is_loaded();
   if (lacks_devices && (settings.cluster.member == 0 || is_replicated)) return true;
   if (!lacks_devices && (!is_replicated || settings.fleet.are_definitions_confirmed)) return false;
-  // Store time leaps when the node learns how long it was down.
-  const auto now = static_cast<std::uint64_t>(context_.now.since_start / Millis{1});
-  if (!first_wait_at_) first_wait_at_ = now;
-  return now < *first_wait_at_ + wait_ms_max;
+  if (!first_wait_at_) first_wait_at_ = context_.now;
+  return context_.now < *first_wait_at_ + wait_max;
 }
 
-void Handshake::on_registry_read() {
+void Handshake::on_records_read() {
   has_waiters_ = false;
   for (const auto& c : context_.connections) {
     if (c->state != Connection::State::judging || c->access.open_questions != 0) continue;
@@ -250,7 +248,7 @@ void Handshake::resume(Connection& c, Admission admission) {
 
 void Handshake::decide(Connection& c, mqtt::Connect& connect, const mqtt::Frame& frame,
                        const Admission& admission) {
-  if (admission.is_admitted() && !c.peer.own_bridge && awaits_registry()) {
+  if (admission.is_admitted() && !c.peer.own_bridge && awaits_records()) {
     has_waiters_ = true;
     suspend(c, frame, Connection::State::judging);
     c.handshake.pending->admission = admission;

@@ -44,11 +44,11 @@ class Handshake {
   void on_admission(ConnectionId id, const Admission& admission);
   // acl_http_url has answered the question about the will's topic.
   void on_will_answered(Connection& c);
-  // Resumes the CONNECTs that waited for the registry of the device CA.
-  void on_registry_read();
+  // Resumes the CONNECTs that waited in awaits_records().
+  void on_records_read();
   // Also resumes them, once they have waited long enough.
   void on_time() {
-    if (has_waiters_ && !awaits_registry()) on_registry_read();
+    if (has_waiters_ && !awaits_records()) on_records_read();
   }
   void on(const hop::Attached& attached);
   void on_connect_timeout(Connection& c);
@@ -65,8 +65,8 @@ class Handshake {
   // Returns true if the client id belongs to another shard; `c` is then destroyed.
   bool hand_over(Connection& c, BytesView client_id);
   Admission authenticate(const Connection& c, const mqtt::Connect& connect) const;
-  // Returns true while CONNECTs have to wait for the registry of the device CA.
-  bool awaits_registry();
+  // Returns true while CONNECTs have to wait for the first copy of the record set.
+  bool awaits_records();
   void resume(Connection& c, Admission admission);
   void decide(Connection& c, mqtt::Connect& connect, const mqtt::Frame& frame,
               const Admission& admission);
@@ -85,8 +85,9 @@ class Handshake {
   const Gate& gate_;
   Publisher& publisher_;
   ScramExchange scram_;
-  bool has_waiters_ = false;                  // Set while a CONNECT awaits the registry.
-  std::optional<StoreMillis> first_wait_at_;  // Set by the first CONNECT that awaits the registry.
+  bool has_waiters_ = false;  // Set while a CONNECT awaits the records.
+  // Set by the first such CONNECT. Store time would leap when the node learns how long it was down.
+  std::optional<Instant> first_wait_at_;
 };
 
 }  // namespace naru::broker
