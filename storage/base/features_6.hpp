@@ -23,5 +23,7 @@ inline constexpr Feature retention_options{6, "defining wait_for_sinks or follow
 inline constexpr Feature late_uploads{6, "noting when late reports were received"};
 // At version 5 a client without an id ends its user's session if another node leads the lane.
 inline constexpr Feature spared_sessions{6, "connecting beside a persistent session"};
+inline constexpr Feature join_tokens{6, "joining with a token"};
+inline constexpr Feature node_firmware{6, "keeping firmware on the nodes of a cluster"};
 
 }  // namespace naru::feature
