@@ -31,7 +31,7 @@ struct ClusterConfig {
   bool multicast = false;         // Nodes on one LAN find one another without seeds.
   std::string key_file;
   std::uint64_t spool = 0;     // Bytes.
-  std::uint16_t replicas = 0;  // See founds_replicated().
+  std::uint16_t replicas = 0;  // 0 if it is not set.
   std::string node_name, zone;
   bool witness = false;
   Millis replace_after{};
@@ -40,7 +40,7 @@ struct ClusterConfig {
 
   const HostPort& reached_at() const { return advertise ? *advertise : address; }
   // Returns true if a cluster that this node creates is replicated.
-  bool founds_replicated() const { return replicas == 0 ? members.size() >= 3 : replicas != 1; }
+  bool founds_replicated() const { return replicas != 1; }
   bool operator==(const ClusterConfig&) const = default;
 };
 
