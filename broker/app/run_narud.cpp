@@ -13,6 +13,7 @@
 #include "broker/app/cluster/cluster_file.hpp"
 #include "broker/app/code_pages.hpp"
 #include "broker/app/command_line.hpp"
+#include "broker/app/data_directory.hpp"
 #include "broker/app/invariant_log.hpp"
 #include "broker/app/node/node.hpp"
 #include "broker/app/pid_file.hpp"
@@ -162,6 +163,13 @@ class Start {
   const ServiceSocket& service_;
 };
 
+// Returns the process's exit status.
+int report_failed_start(const Error& error, const ServiceSocket& service) {
+  say(Severity::error, "narud: " + error.text);
+  service.status("cannot start: " + error.text);
+  return 1;
+}
+
 // Returns the process's exit status, or nothing if the node has to be started again.
 std::optional<int> run_node(CommandLine& line, const Variation& variation,
                             const ServiceSocket& service, PidFile& pid_file,
@@ -175,11 +183,7 @@ std::optional<int> run_node(CommandLine& line, const Variation& variation,
     log(Severity::notice, "stopped", {{"why", started.error().text}});
     return 0;
   }
-  if (!started) {
-    say(Severity::error, "narud: " + started.error().text);
-    service.status("cannot start: " + started.error().text);
-    return 1;
-  }
+  if (!started) return report_failed_start(started.error(), service);
   Node& node = **started;
   log(Severity::notice, "started", {{"version", NARU_VERSION}});
   warn_of_root(node);
@@ -225,12 +229,16 @@ int run_narud(int argc, char** argv, const Variation& variation) {
   raise_descriptor_limit();
   const ServiceSocket service{ServiceSocket::path_from_environment(),
                               ServiceSocket::watchdog_from_environment()};
+  const std::string data_directory = line.config->persistence_location;
+  if (const auto locked = lock_data_directory(data_directory); !locked)
+    return report_failed_start(locked.error(), service);
   PidFile pid_file{*line.config};
   while (true) {
     if (const auto status = run_node(line, variation, service, pid_file, signals)) return *status;
     // The new node starts with the settings of the last reload, if the files are still valid.
     ConfigOutcome outcome = line.reread();
     if (variation.adjust) variation.adjust(outcome.config);
+    outcome.config.persistence_location = data_directory;  // No other is locked.
     if (outcome.ok()) line.config = std::move(outcome.config);
   }
 }

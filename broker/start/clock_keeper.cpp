@@ -16,16 +16,6 @@ namespace {
 constexpr StoreMillis idle_time_write_interval = 600'000;
 constexpr std::uint64_t idle_time_write_rounds = 600, uptime_write_rounds = 10;
 
-// Returns how far the wall clock jumped when it was last set.
-std::int64_t last_clock_step_s(const storage::ClockRow& clock) {
-  if (clock.settings.size() < 2) return 0;
-  const auto offset = [](const storage::ClockRow::Setting& setting) {
-    return static_cast<std::int64_t>(setting.wall - setting.store);
-  };
-  const auto last = clock.settings.rbegin();
-  return (offset(*last) - offset(*std::next(last))) / 1000;
-}
-
 }  // namespace
 
 void ClockKeeper::add_time(storage::Batch& batch, StoreMillis time, WallMillis wall) {
@@ -56,7 +46,7 @@ storage::Batch ClockKeeper::rows_of_stop(std::uint32_t incarnation, bool is_clea
 // the wall clock is saved, or the next start would take it for downtime. And while clients
 // are connected the time is saved, since after a crash it is when they were last seen. A
 // replicated node leaves that to the next leader.
-std::optional<std::int64_t> ClockKeeper::store_clock(const Round& round, const Shards& shards) {
+void ClockKeeper::store_clock(const Round& round, const Shards& shards) {
   const std::uint64_t period = round.spares_disk ? idle_time_write_rounds : uptime_write_rounds;
   const bool is_idle = round.store_now >= time_kept_ + uptime_write_rounds * 1000 / 2;
   if (round.number % period == 0 && is_idle && !round.is_replicated) {
@@ -75,12 +65,11 @@ std::optional<std::int64_t> ClockKeeper::store_clock(const Round& round, const S
       if (core.lanes().waits_for_time()) is_time_needed_ = true;
     });
   }
-  if (!is_time_needed_.exchange(false) && !was_set) return std::nullopt;
+  if (!is_time_needed_.exchange(false) && !was_set) return;
   time_kept_ = 0;
   shards.post_to_first([row = storage::encode_row(settings_)](ShardCore& core) {
     core.lanes().put_meta(storage::clock_key, row);
   });
-  return was_set ? std::optional{last_clock_step_s(settings_)} : std::nullopt;
 }
 
 // A doubt outlives this run only while commands are held, so a machine without NTP gets over it.

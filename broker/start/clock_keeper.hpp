@@ -51,9 +51,8 @@ class ClockKeeper {
   storage::Batch rows_of_stop(std::uint32_t incarnation, bool is_clean, StoreMillis time,
                               WallMillis wall);
 
-  // Makes an idle node store its time when that is needed. If the wall clock was set since the
-  // last round, it returns the step in seconds.
-  std::optional<std::int64_t> store_clock(const Round& round, const Shards& shards);
+  // Makes an idle node store its time when that is needed, or when the wall clock was set.
+  void store_clock(const Round& round, const Shards& shards);
   // Makes the next store_clock() commit, even on an idle node. Any thread.
   void request_commit() { is_time_needed_ = true; }
   // Stores the ClockTrustRow if it has changed.

@@ -73,7 +73,7 @@ Error has_data_of_its_own() {
           "directory aside"};
 }
 
-// For what a node waits that belongs to no cluster.
+// For what a node waits that belongs to no cluster. Each text fits into limits::log_value_bytes.
 std::string awaited_by(const ClusterConfig& config, bool has_data) {
   const std::string text = "this node has not joined a cluster yet: ";
   if (has_data) {
@@ -87,11 +87,9 @@ std::string awaited_by(const ClusterConfig& config, bool has_data) {
            "the leader of lane 0, which admits new nodes";
   }
   return text +
-         "searching for one. If one exists, check that this node has the same cluster name and "
-         "key; "
-         "the log of a member shows why it rejects this node. Joining also needs a majority of a "
-         "replicated cluster, or the leader of lane 0 of an unreplicated one. If no cluster exists "
-         "yet, run 'naru cluster init' on one node";
+         "searching for one. If none exists yet, run 'naru cluster init' on one node. Otherwise "
+         "check the cluster's name and key, and that the cluster is healthy; the log of a member "
+         "shows why it rejects this node";
 }
 
 // kept: as far as it could be read.

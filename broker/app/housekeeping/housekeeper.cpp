@@ -233,9 +233,16 @@ void Housekeeper::store_clock_trust(std::uint64_t round) {
                                   clock_shards_);
 }
 
+// A step shows against the monotonic clock. Store time also leaps, when downtime is counted.
 void Housekeeper::store_clock(std::uint64_t round) {
-  if (const auto step_s = store_.clock_keeper.store_clock(read_clocks(round), clock_shards_))
-    log(Severity::notice, "clock_set", {{"by_s", *step_s}});
+  constexpr Seconds step_min{1};
+  const Clock& system = clock_.system();
+  const Duration lead = Millis{static_cast<std::int64_t>(system.wall())} - system.now().since_start;
+  const Duration step = lead - wall_lead_.value_or(lead);
+  wall_lead_ = lead;
+  store_.clock_keeper.store_clock(read_clocks(round), clock_shards_);
+  if (std::chrono::abs(step) > step_min)
+    log(Severity::notice, "clock_set", {{"by_s", std::chrono::round<Seconds>(step).count()}});
 }
 
 }  // namespace naru::broker

@@ -81,7 +81,8 @@ class Housekeeper {
   JournalKeeper journal_;
   RateLimit flush_lines_{Seconds{600}};
   ClockKeeper::Shards clock_shards_;
-  bool is_clock_off_ = false;  // As last logged.
+  bool is_clock_off_ = false;          // As last logged.
+  std::optional<Duration> wall_lead_;  // Of the wall clock over the monotonic one, a round ago.
   std::mutex mutex_;
   std::condition_variable stop_signal_;
   struct {

@@ -128,6 +128,8 @@ std::vector<NodeFacts::Bridge> gather_bridges(const NodeStatus& node) {
 
 std::vector<std::string> NodeStatus::own_warnings(const NodeFacts& facts) const {
   std::vector<std::string> warnings = describe_repaired(config);
+  if (membership.cluster && !membership.replication && config.cluster.founds_replicated())
+    warnings.push_back(std::string{unreplicated_notice} + ", or set cluster_replicas 1");
   if (membership.has_other_replicas())
     std::ranges::move(describe_set_aside(store, true), std::back_inserter(warnings));
   if (const std::string text = store.log_guard.warning(); !text.empty()) warnings.push_back(text);

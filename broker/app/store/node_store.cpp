@@ -300,12 +300,6 @@ storage::RocksOptions rocks_options(const Config& config, NodeStore& store) {
 Result<void> look_at_store(const Config& config, const Clock& clock, bool has_replicas,
                            NodeStore& store, const std::shared_ptr<void>& file_system) {
   std::error_code error;
-  fs::create_directories(config.persistence_location, error);
-  if (error) {
-    return Error{Errc::io, "cannot create the data directory " + config.persistence_location +
-                               ": " + error.message() +
-                               "; choose another with persistence_location"};
-  }
   store.page_store = std::make_unique<storage::PageFile>(config.persistence_location);
   storage::RocksOptions options = rocks_options(config, store);
   options.file_system = file_system;

@@ -5,7 +5,7 @@ import subprocess
 import pytest
 
 import bounds
-from narud_cluster import Cluster
+from narud_cluster import UnreplicatedCluster
 from narud_server import naru_binary, narud_binary, wait_until
 from raw_mqtt import V311, V5, Client, Will, keep
 
@@ -394,7 +394,7 @@ def test_a_reload_keeps_each_listener_to_its_own_rules(start_broker, passwords, 
 
 
 def test_a_cluster_key_file_is_read_from_its_new_path(found):
-    [node] = found(Cluster(1)).nodes
+    [node] = found(UnreplicatedCluster(1)).nodes
     (node.directory / "cluster.key").rename(node.directory / "renamed.key")
     node.sections = node.sections.replace("cluster.key", "renamed.key")
     node.write_config()

@@ -6,7 +6,7 @@ import time
 import pytest
 
 import bounds
-from narud_cluster import Cluster
+from narud_cluster import UnreplicatedCluster
 from narud_server import ids_of_shard, slow_acl, wait_until
 from raw_mqtt import V5, Kind, publish_packet, subscribe_packet
 from stopped_thread import Stopped
@@ -24,7 +24,7 @@ def start_pair(servers):
     with contextlib.ExitStack() as stack:
         def start(settings, sections=""):
             pair = stack.enter_context(
-                contextlib.closing(Cluster(2, f"shards 2\n{settings}", sections)))
+                contextlib.closing(UnreplicatedCluster(2, f"shards 2\n{settings}", sections)))
             servers.extend(pair.nodes)
             return pair.start().nodes
         yield start

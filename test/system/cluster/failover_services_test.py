@@ -7,7 +7,7 @@ import os
 import pytest
 
 from cluster_actions import lane_of, names_on, naru, number_of
-from narud_cluster import Cluster
+from narud_cluster import UnreplicatedCluster
 from narud_server import DEFAULT_SECTIONS, let_pass, wait_until
 from raw_mqtt import V5
 from replicated_cluster import (
@@ -102,14 +102,14 @@ def test_a_node_that_leaves_finishes_its_files(way, start_cluster, is_replicated
 def test_a_restored_unreplicated_cluster_finishes_the_old_files(found, join, tmp_path):
     files = tmp_path / "files"
     sections = f"{DEFAULT_SECTIONS}\n{file_sink(files)}"
-    nodes = found(Cluster(2, sections=sections)).nodes
+    nodes = found(UnreplicatedCluster(2, sections=sections)).nodes
     cars = write_unfinished_files(nodes, join)
     naru(nodes[0], "cluster", "backup", tmp_path / "backup")
     for node in nodes:
         node.kill9()
     for part in files.rglob(".*.part"):
         os.utime(part, (0, 0))
-    restored = Cluster(1, sections=sections)
+    restored = UnreplicatedCluster(1, sections=sections)
     [founder] = restored.nodes
     naru(founder, "cluster", "restore", tmp_path / "backup", "--data", founder.data)
     found(restored)

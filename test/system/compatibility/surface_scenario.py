@@ -335,6 +335,7 @@ def launch_node(stack, port, seed_port=None, settings=""):
     key.write_text(f"{seed_port or port:064x}\n")
     key.chmod(0o600)
     node.sections = f"cluster test\ncluster_address 127.0.0.1:{port}\ncluster_key_file {key}\n"
+    node.sections += "cluster_replicas 1\n"  # The scenario turns replication on later.
     if seed_port:
         node.sections += f"cluster_seeds 127.0.0.1:{seed_port}\n"
 

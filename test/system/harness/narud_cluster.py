@@ -27,7 +27,7 @@ def cluster_section(node, port, others):
 
 
 class Cluster:
-    """A cluster with narud's default: replicated if it is founded by three or more nodes."""
+    """A cluster with narud's default: replicated."""
     replicas_line = ""
 
     def __init__(self, count, settings="", sections=""):

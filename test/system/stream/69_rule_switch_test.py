@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor, as_completed
 import pytest
 
 import bounds
-from narud_cluster import Cluster
+from narud_cluster import UnreplicatedCluster
 from narud_server import let_pass, naru_binary, wait_until
 from replicated_cluster import await_leaders, await_settled
 from slow_disk import allow_slow_disks, delay_syncs
@@ -163,7 +163,7 @@ def test_a_rule_is_listed_with_the_time_of_the_setting_that_it_shows(slow_broker
 
 
 def test_a_switch_reaches_a_node_without_lanes(found, servers, join):
-    cluster = found(Cluster(1, "", RULES))
+    cluster = found(UnreplicatedCluster(1, "", RULES))
     founder, newcomer = cluster.nodes[0], cluster.newcomer()
     newcomer.sections += RULES
     servers.append(newcomer.start())
