@@ -10,7 +10,7 @@ from cluster_actions import await_problem, metric, names_on, naru, run_naru
 from command_devices import await_command, send_command, take_commands
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, let_pass, wait_until
 from raw_mqtt import V5, keep
-from replicated_cluster import await_settled
+from replicated_cluster import ReplicatedCluster, await_settled
 from stepped_clock import SteppedClock, SteppedClockServer, cut_power
 
 pytestmark = pytest.mark.unsanitized
@@ -235,3 +235,16 @@ def test_a_member_that_boots_with_a_slow_clock_goes_by_the_cluster(start_cluster
     await_settled(nodes)
     assert right.get(f"/v1/devices/{van}/state")["reported"]["speed"] == 80
     assert next_command(take_commands(join(right, V5, car))) == "unlock"
+
+
+def test_a_node_does_not_log_its_downtime_as_a_step_of_the_clock(found):
+    nodes = found(ReplicatedCluster()).nodes
+    absent = nodes[0]
+    SteppedClock(absent)  # Without NTP, it learns its downtime from the others.
+    absent.terminate()
+    let_pass(3)
+    absent.start()
+    wait_until(lambda: "downtime_counted" in absent.log(), 30)
+    await_settled(nodes)
+    let_pass(2)  # The clocks are compared once a second.
+    assert "clock_set" not in absent.log()
