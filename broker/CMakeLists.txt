@@ -141,6 +141,7 @@ include(dashboard/embed.cmake)
 # ---- the program
 add_compile_definitions(NARU_VERSION="${PROJECT_VERSION}")
 naru_library(config COLD APART config.cpp profile.cpp)
+naru_library(config/join COLD)
 naru_library(app/store PCH shard)
 naru_library(app/access PCH shard)
 naru_library(app/pipeline COLD PCH shard)

@@ -15,6 +15,7 @@
 #include "broker/api/clients/client_trace.hpp"
 #include "broker/api/cluster/balance_step.hpp"
 #include "broker/api/cluster/cluster_routes.hpp"
+#include "broker/api/cluster/join_routes.hpp"
 #include "broker/api/commands/command_routes.hpp"
 #include "broker/api/devices/device_list.hpp"
 #include "broker/api/devices/device_routes.hpp"
@@ -39,6 +40,7 @@
 #include "broker/services/provisioning/enroll_device.hpp"
 #include "broker/services/sinks/sink_pause.hpp"
 #include "broker/session/leader/record_set.hpp"
+#include "storage/base/features_6.hpp"
 
 namespace naru::broker {
 namespace {
@@ -126,6 +128,12 @@ constexpr auto rows = std::to_array<RouteRow>({
   {"POST", "v1/cluster/backup", post_backup, Role::admin,
    {"createClusterBackup", "Back up the whole cluster to a directory of this node", "Backup",
     "BackupRequest", "201"}},
+  {"GET", "v1/cluster/join-token", get_join_token_id, Role::admin,
+   {"getJoinTokenId", "Show the id of the join token", "JoinTokenId"}, "",
+   {.key = record_set, .needs = &feature::join_tokens}},
+  {"POST", "v1/cluster/join-token", replace_join_token_id, Role::admin,
+   {"replaceJoinToken", "Make all earlier join tokens invalid", "JoinTokenId"}, "",
+   {.key = record_set, .needs = &feature::join_tokens}},
   {"POST", "v1/cluster/upgrade", upgrade_cluster, Role::admin,
    {"upgradeCluster", "Turn replication on", "Upgrade", "", "200 202"}},
   {"GET", "v1/clients", list_clients, Role::viewer,

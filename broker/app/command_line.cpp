@@ -262,7 +262,7 @@ CommandLine read_command_line(int argc, char** argv) {
   }
   print_first_steps(arguments, outcome.config);
   return {std::move(outcome.config), [arguments] { return make_config(arguments); }, 0,
-          arguments.is_drill};
+          arguments.is_drill, arguments.file};
 }
 
 }  // namespace naru::broker

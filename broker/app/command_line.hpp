@@ -17,6 +17,7 @@ struct CommandLine {
   std::function<ConfigOutcome()> reread;  // Makes the configuration again from the same arguments.
   int exit_code = 0;                      // 2: wrong arguments or configuration.
   bool is_drill = false;
+  std::string config_file{};  // Empty for the built-in configuration.
 };
 
 CommandLine read_command_line(int argc, char** argv);

@@ -154,6 +154,7 @@ class Start {
       if (adjust) adjust(outcome.config);
       return outcome;
     });
+    node->joins().set_config_file(line_.config_file);
     connect_reloads(*node, service_);
     return node;
   }
@@ -162,6 +163,17 @@ class Start {
   const Variation& variation_;
   const ServiceSocket& service_;
 };
+
+// Returns true if one was pending. The old node may have sent several.
+bool take_restart_signals() {
+  const timespec no_wait{};
+  sigset_t restarts;
+  sigemptyset(&restarts);
+  sigaddset(&restarts, restart_signal());
+  bool was_pending = false;
+  while (sigtimedwait(&restarts, nullptr, &no_wait) > 0) was_pending = true;
+  return was_pending;
+}
 
 // Returns the process's exit status.
 int report_failed_start(const Error& error, const ServiceSocket& service) {
@@ -180,6 +192,7 @@ std::optional<int> run_node(CommandLine& line, const Variation& variation,
     if (!written) started = written.error();
   }
   if (!started && started.error().code == Errc::unavailable) {  // An end like any other.
+    if (take_restart_signals()) return std::nullopt;
     log(Severity::notice, "stopped", {{"why", started.error().text}});
     return 0;
   }
@@ -197,12 +210,7 @@ std::optional<int> run_node(CommandLine& line, const Variation& variation,
   if (signal == variation.end_signal) variation.on_end_signal();
   if (signal == restart_signal()) {
     node.stop();
-    const timespec no_wait{};
-    sigset_t restarts;
-    sigemptyset(&restarts);
-    sigaddset(&restarts, restart_signal());
-    while (sigtimedwait(&restarts, nullptr, &no_wait) > 0) {  // The old node may have sent several.
-    }
+    take_restart_signals();
     return std::nullopt;
   }
   log(Severity::notice, "stopping", {{"signal", signal}});
@@ -233,13 +241,26 @@ int run_narud(int argc, char** argv, const Variation& variation) {
   if (const auto locked = lock_data_directory(data_directory); !locked)
     return report_failed_start(locked.error(), service);
   PidFile pid_file{*line.config};
+  // Set while a node that ran alone starts with a new cluster section. If that start fails, the
+  // node runs alone again, because there may be no init system to start it.
+  std::optional<Config> fallback;
   while (true) {
-    if (const auto status = run_node(line, variation, service, pid_file, signals)) return *status;
+    const auto status = run_node(line, variation, service, pid_file, signals);
+    std::optional<Config> alone = std::exchange(fallback, std::nullopt);
+    if (status == 1 && alone) {
+      log(Severity::error, "restarting", {{"reason", "the start with a cluster section failed"}});
+      line.config = std::move(alone);
+      continue;
+    }
+    if (status) return *status;
     // The new node starts with the settings of the last reload, if the files are still valid.
     ConfigOutcome outcome = line.reread();
     if (variation.adjust) variation.adjust(outcome.config);
     outcome.config.persistence_location = data_directory;  // No other is locked.
-    if (outcome.ok()) line.config = std::move(outcome.config);
+    if (!outcome.ok()) continue;
+    if (line.config->cluster.name.empty() && !outcome.config.cluster.name.empty())
+      fallback = line.config;
+    line.config = std::move(outcome.config);
   }
 }
 

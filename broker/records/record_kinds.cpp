@@ -16,6 +16,7 @@ constexpr auto record_kinds = std::to_array<RecordKind>({
     {"$ban", RecordKind::Copy::disk},
     {"$firmware", RecordKind::Copy::memory},
     {"$identity", RecordKind::Copy::memory},
+    {"$join", RecordKind::Copy::memory, feature::join_tokens},
     {"$logout", RecordKind::Copy::memory, feature::logouts},
     {"$mapping", RecordKind::Copy::disk},
     {"$rule", RecordKind::Copy::disk},

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "cluster/net/addresses.hpp"
+#include "storage/base/byte_writer.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::cluster {
@@ -30,7 +31,10 @@ Error failure(const Address& address, const error_code& error) {
 class Peers::Caller final : public TransportHost {
  public:
   Caller(Peers& peers, std::shared_ptr<Transport> made, std::string from, Instant now)
-      : transport(std::move(made)), address(std::move(from)), since(now), peers_(peers) {
+      : transport(std::move(made)),
+        address(std::move(from)),
+        deadline(now + greeting_time),
+        peers_(peers) {
     transport->set_host(this);
   }
   ~Caller() override {
@@ -39,9 +43,17 @@ class Peers::Caller final : public TransportHost {
   Caller(const Caller&) = delete;
   Caller& operator=(const Caller&) = delete;
 
-  void transport_ready() override {}
+  void transport_ready() override {
+    if (transport->token_id().empty()) return;
+    PeersShared& shared = peers_.shared_;
+    // The number is random, because a reply can arrive after Peers has been replaced.
+    join_number = shared.rng.next() | 1;
+    deadline = shared.clock.now() + join_reply_time;
+    shared.host.join_requested({join_number, address, transport->token_id()});
+  }
   void transport_idle() override {}
   void transport_bytes(BytesView bytes) override {
+    if (join_number != 0) return peers_.leave(*this);  // A join token never opens a link.
     heard.append(bytes);
     Frame frame;
     const FrameError error = read_frame(heard, frame);
@@ -62,7 +74,8 @@ class Peers::Caller final : public TransportHost {
 
   std::shared_ptr<Transport> transport;
   const std::string address;
-  const Instant since;
+  Instant deadline;
+  std::uint64_t join_number = 0;  // Of its JoinRequest, or 0.
   Bytes heard;
 
  private:
@@ -226,6 +239,15 @@ void Peers::reset(const NodeId& node) {
   for (const auto& link : Links{*find(node)}) link->reset();
 }
 
+void Peers::answer_join(std::uint64_t number, BytesView reply) {
+  for (const auto& caller : callers_) {
+    if (caller->join_number != number) continue;
+    Bytes bytes;
+    ByteWriter{bytes}.u32(static_cast<std::uint32_t>(reply.size()));
+    return caller->transport->send(bytes.append(reply));
+  }
+}
+
 void Peers::lend(const NodeId& node, bool lends) {
   if (const Links* const links = find(node)) {
     (*links)[static_cast<std::size_t>(LinkClass::control)]->lend(lends);
@@ -246,7 +268,7 @@ Instant Peers::peer_leased_until(const NodeId& node) const {
 
 void Peers::on_time() {
   const Instant now = shared_.clock.now();
-  while (!callers_.empty() && now - callers_.front()->since > greeting_time) callers_.pop_front();
+  std::erase_if(callers_, [&](const auto& caller) { return now > caller->deadline; });
   accept();
   std::vector<std::shared_ptr<PeerLink>> links;  // The host may want others meanwhile.
   for (const auto& [node, classes] : links_) {

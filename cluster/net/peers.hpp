@@ -6,8 +6,9 @@
 //
 // Edge. Lives on the thread of the io_context it is given; every call and every answer is there.
 // Owned by the node's composition root, and destroyed on that thread or after it.
-// Bounded: callers_most callers that have not said who they are, for greeting_time each; what a
-// link may hold (cluster/links/link.hpp). Errors: listen() says what to do.
+// Bounded: callers_most callers that have not said who they are, for greeting_time each, or for
+// join_reply_time with a join token; what a link may hold (cluster/links/link.hpp). Errors:
+// listen() says what to do.
 #pragma once
 
 #include <array>
@@ -66,6 +67,9 @@ class Peers {
   void hold(const NodeId& node, LinkClass kind, bool held);
   // Closes its connections, which are made again: for whoever must not wait for it any longer.
   void reset(const NodeId& node);
+
+  // Sends the reply to a JoinRequest, unless that machine has left.
+  void answer_join(std::uint64_t number, BytesView reply);
 
   // Whether the peer may rely on what this node tells it. Not before it has said on a stream of now
   // that it does not go by an earlier one.

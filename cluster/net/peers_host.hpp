@@ -19,6 +19,13 @@
 
 namespace naru::cluster {
 
+// A machine that has proved a JoinCredential, and waits for Peers::answer_join().
+struct JoinRequest {
+  std::uint64_t number = 0;
+  std::string address;
+  Bytes token_id;
+};
+
 // May call Peers from within, but not destroy it.
 class PeersHost {
  public:
@@ -31,6 +38,7 @@ class PeersHost {
   virtual void peer_acknowledged(const NodeId&) {}
   // A transport broke that had been up: the node may be dead, and ought to be probed at once.
   virtual void link_reset(const NodeId& node) = 0;
+  virtual void join_requested(const JoinRequest&) {}
 };
 
 struct PeersCounts {
@@ -65,5 +73,7 @@ struct PeersShared {
 
 // How long a transport may take until both sides have said hello.
 inline constexpr Duration greeting_time = Seconds{5};
+// How long the reply to a JoinRequest may take, with its transfer.
+inline constexpr Duration join_reply_time = Seconds{60};
 
 }  // namespace naru::cluster

@@ -11,14 +11,14 @@ namespace naru::cluster {
 namespace {
 
 constexpr unsigned char aes_128_gcm_sha256[] = {0x13, 0x01};
+constexpr std::size_t key_id_bytes = 4;
 
 const unsigned char* raw(BytesView bytes) {
   return reinterpret_cast<const unsigned char*>(bytes.data());
 }
 
 // Gossip is sealed with others from the same shared key.
-Bytes derived_key(BytesView secret) {
-  constexpr BytesView label = "naru link 1";
+Bytes derived_key(BytesView secret, BytesView label) {
   Bytes key(EVP_MAX_MD_SIZE, '\0');
   unsigned size = 0;
   NARU_CHECK(HMAC(EVP_sha256(), secret.data(), static_cast<int>(secret.size()), raw(label),
@@ -37,15 +37,39 @@ SSL_SESSION* new_session(SSL* ssl, const Bytes& secret) {
   return session;
 }
 
+// Returns the identity that find_session() has stored in the session that the handshake has used.
+BytesView proved_identity(SSL* ssl) {
+  void* data = nullptr;
+  std::size_t size = 0;
+  SSL_SESSION_get0_ticket_appdata(SSL_get_session(ssl), &data, &size);
+  return {static_cast<const char*>(data), size};
+}
+
 }  // namespace
+
+JoinCredential derive_join_credential(const SealKey& key, BytesView token_id) {
+  return {key.id, Bytes{token_id}, derived_key(key.secret, Bytes{"naru join 1 "}.append(token_id))};
+}
+
+PskContext::PskContext(const JoinCredential& credential) : context_(SSL_CTX_new(TLS_method())) {
+  NARU_CHECK(context_ != nullptr);
+  keys_.push_back({{}, credential.secret});
+  ByteWriter{keys_.back().id}.u32(credential.key_id);
+  keys_.back().id += credential.token_id;
+  configure();
+}
 
 PskContext::PskContext(const std::vector<SealKey>& keys) : context_(SSL_CTX_new(TLS_method())) {
   NARU_CHECK(!keys.empty() && keys.size() <= 2 && context_ != nullptr);
   for (const SealKey& key : keys) {
     NARU_CHECK(key.secret.size() == seal_key_bytes);
-    keys_.push_back({{}, derived_key(key.secret)});
+    keys_.push_back({{}, derived_key(key.secret, "naru link 1"), key});
     ByteWriter{keys_.back().id}.u32(key.id);
   }
+  configure();
+}
+
+void PskContext::configure() {
   SSL_CTX_set_min_proto_version(context_, TLS1_3_VERSION);
   NARU_CHECK(SSL_CTX_set_ciphersuites(context_, "TLS_AES_128_GCM_SHA256") == 1);
   SSL_CTX_set_options(context_, SSL_OP_IGNORE_UNEXPECTED_EOF);
@@ -73,8 +97,15 @@ int PskContext::find_session(SSL* ssl, const unsigned char* id, std::size_t size
                              SSL_SESSION** session) {
   const auto* const self = static_cast<PskContext*>(SSL_CTX_get_app_data(SSL_get_SSL_CTX(ssl)));
   const BytesView wanted{reinterpret_cast<const char*>(id), size};
-  const auto found = std::ranges::find(self->keys_, wanted, &Key::id);
-  *session = found == self->keys_.end() ? nullptr : new_session(ssl, found->secret);
+  const auto found = std::ranges::find(self->keys_, wanted.substr(0, key_id_bytes), &Key::id);
+  *session = nullptr;
+  if (found == self->keys_.end()) return 1;
+  const BytesView token_id = wanted.substr(key_id_bytes);
+  *session = new_session(ssl, token_id.empty()
+                                  ? found->secret
+                                  : derive_join_credential(found->cluster_key, token_id).secret);
+  // A caller can offer several identities, so only the session knows which one was proved.
+  NARU_CHECK(SSL_SESSION_set1_ticket_appdata(*session, id, size) == 1);
   return 1;
 }
 
@@ -100,7 +131,12 @@ BytesView PskStream::receive(BytesView wire, Bytes& room, Bytes& answer) {
 // A session that was "reused" is one of a shared key; anything else has proved nothing.
 void PskStream::finish_handshake() {
   if (SSL_is_init_finished(pipe_.get()) == 1) {
-    const bool is_proved = SSL_session_reused(pipe_.get()) == 1;
+    bool is_proved = SSL_session_reused(pipe_.get()) == 1;
+    if (is_proved && SSL_is_server(pipe_.get()) == 1) {
+      const BytesView identity = proved_identity(pipe_.get());
+      is_proved = identity.size() >= key_id_bytes;
+      if (is_proved) token_id_ = identity.substr(key_id_bytes);
+    }
     state_ = is_proved ? State::ready : State::failed;
     if (!is_proved) failure_ = "the peer does not use the cluster key";
   } else if (handshake_size_ > handshake_bytes) {

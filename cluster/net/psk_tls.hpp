@@ -24,10 +24,20 @@
 
 namespace naru::cluster {
 
+// Lets a machine without the cluster key call a member, only to ask for a join. The handshake names
+// the key and the token's id, so a member derives the secret again without any state.
+struct JoinCredential {
+  std::uint32_t key_id = 0;
+  Bytes token_id;  // Not empty, and not secret.
+  Bytes secret;
+};
+JoinCredential derive_join_credential(const SealKey& key, BytesView token_id);
+
 class PskContext {
  public:
   // REQUIRES: secrets of seal_key_bytes with different ids.
   explicit PskContext(const std::vector<SealKey>& keys);
+  explicit PskContext(const JoinCredential& credential);  // Only for calling.
   ~PskContext();
   PskContext(const PskContext&) = delete;
   PskContext& operator=(const PskContext&) = delete;
@@ -36,9 +46,11 @@ class PskContext {
 
  private:
   struct Key {
-    Bytes id;  // Its number, four bytes.
+    Bytes id;  // Its number, four bytes, and then the token's id of a JoinCredential.
     Bytes secret;
+    SealKey cluster_key{};
   };
+  void configure();
   static int use_session(SSL* ssl, const EVP_MD* digest, const unsigned char** id,
                          std::size_t* size, SSL_SESSION** session);
   static int find_session(SSL* ssl, const unsigned char* id, std::size_t size,
@@ -64,6 +76,8 @@ class PskStream {
   State state() const { return state_; }
   // Why it failed. Empty: the peer said goodbye.
   const std::string& failure() const { return failure_; }
+  // Not empty if the peer has called with a JoinCredential. That peer lacks the cluster key.
+  const Bytes& token_id() const { return token_id_; }
 
  private:
   void finish_handshake();
@@ -74,6 +88,7 @@ class PskStream {
   State state_ = State::handshake;
   std::size_t handshake_size_ = 0;
   std::string failure_;
+  Bytes token_id_;
 };
 
 }  // namespace naru::cluster

@@ -50,6 +50,7 @@ class Transport : public std::enable_shared_from_this<Transport> {
   // REQUIRES: transport_ready() was called.
   void send(BytesView plain);
   bool is_idle() const { return output_.empty(); }
+  const Bytes& token_id() const { return tls_.token_id(); }  // See PskStream.
   void close();
 
  private:

@@ -216,6 +216,8 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::cluster_sche
     cluster!str Its name)"},
   {"Upgrade", "Replication is on, or is being turned on", R"(
     feature_level!int The new feature level)"},
+  {"JoinTokenId", "Names the join token that is in force", R"(
+    id!str It is not secret, and is not the token)"},
   {"StoreFamily", "A column family of the store", R"(
     name!str Its name
     rows!int An estimate of its rows
@@ -228,6 +230,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::cluster_sche
     directory!str Its path
     format!int Its store format
     starts!int Grows at each start, and jumps ahead at a restore
+    has_data:bool Whether it has sessions, messages or records, so that it cannot join a cluster
     families![StoreFamily]
     log_bytes!int The size of the write-ahead log
     buffer_bytes!int The size of the write buffers

@@ -6,6 +6,7 @@
 #include "broker/calls/control.hpp"
 #include "broker/services/streams/disk_users.hpp"
 #include "storage/base/log.hpp"
+#include "storage/tables/lane_data.hpp"
 
 namespace naru::broker {
 
@@ -60,7 +61,12 @@ Answer get_store(Call call) {
   const StoreFacts facts = co_await std::move(asking);
   auto counting = find_disk_users(call.control, false);
   const DiskUsers users = co_await std::move(counting);
+  const auto has_data = std::make_shared<bool>(false);
+  auto scanning = call.control->read(
+      [has_data](const storage::KvStore& store) { *has_data = storage::has_lane_rows(store); });
+  co_await std::move(scanning);
   Json json = store_json(facts);
+  json["has_data"] = *has_data;
   json["largest_users"] = disk_users_json(users);
   co_return reply(json);
 }

@@ -10,6 +10,7 @@
 #include "broker/net/http/passed_call.hpp"
 #include "broker/peers/peer_hosts.hpp"
 #include "broker/session/context/shard_output.hpp"
+#include "cluster/net/peers_host.hpp"
 
 namespace naru::broker {
 
@@ -18,6 +19,9 @@ class ClusterHost : public PeerShards {
   // A request that another node has passed on; `told` may be called by any thread.
   virtual void answer_passed(passed::Request request,
                              std::function<void(passed::Response)> told) = 0;
+  // `done` gets an encoded JoinReply, on any thread.
+  virtual void answer_join(const cluster::JoinRequest& request,
+                           const std::function<void(Bytes)>& done) = 0;
   virtual cluster::Health health() = 0;
   virtual DiskRoom disk_room() const = 0;
 };

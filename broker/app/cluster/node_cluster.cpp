@@ -13,6 +13,7 @@
 #include "cluster/net/addresses.hpp"
 #include "cluster/net/name_lookup.hpp"
 #include "cluster/net/who_is_at.hpp"
+#include "cluster/wire/seal_keys.hpp"
 #include "storage/base/check.hpp"
 #include "storage/base/crc32c.hpp"
 #include "storage/base/log.hpp"
@@ -20,7 +21,8 @@
 namespace naru::broker {
 
 namespace asio = boost::asio;
-using cluster::Address, cluster::address_of, cluster::LinkClass, cluster::NodeId;
+using cluster::Address, cluster::address_of, cluster::LinkClass, cluster::NodeId,
+    cluster::seal_keys;
 
 namespace {
 
@@ -45,12 +47,6 @@ NodeId node_id(std::uint64_t node) {
     id.bytes[15 - i] = static_cast<std::uint8_t>(id.bytes[i] ^ 0xa5);
   }
   return id;
-}
-
-std::vector<cluster::SealKey> seal_keys(const std::vector<Bytes>& secrets) {
-  std::vector<cluster::SealKey> keys;
-  for (const Bytes& secret : secrets) keys.push_back({crc32c(secret), secret});
-  return keys;
 }
 
 // The same on every node that has the same list, and would create the same format.

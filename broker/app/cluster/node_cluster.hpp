@@ -21,13 +21,13 @@
 
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/steady_timer.hpp>
-#include <csignal>
 
 #include "broker/app/cluster/cluster_file.hpp"
 #include "broker/app/cluster/cluster_finder.hpp"
 #include "broker/app/cluster/cluster_host.hpp"
 #include "broker/app/cluster/cluster_moves.hpp"
 #include "broker/app/cluster/node_calls.hpp"
+#include "broker/app/cluster/restart_signal.hpp"
 #include "broker/app/store/node_clock.hpp"
 #include "broker/calls/member_facts.hpp"
 #include "broker/net/http/http_server.hpp"
@@ -40,9 +40,6 @@
 namespace naru::broker {
 
 class NodeReplication;
-
-// A node sends itself this signal to be started again within its process.
-inline int restart_signal() { return SIGRTMIN + 1; }
 
 inline constexpr BytesView given_up_remedy =
     "to join again, move its data directory aside and start it; keep that directory, which may "
@@ -97,6 +94,7 @@ class NodeCluster final : public cluster::PeersHost, private PeerCoreHost, priva
                     BytesView message) override;
   void peer_acknowledged(const cluster::NodeId&) override { core_.on_acknowledged(); }
   void link_reset(const cluster::NodeId& node) override;
+  void join_requested(const cluster::JoinRequest& request) override;
 
  private:
   Result<void> listen();

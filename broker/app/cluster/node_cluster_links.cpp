@@ -6,6 +6,7 @@
 
 #include <boost/asio/post.hpp>
 
+#include "broker/config/join/join_offer.hpp"
 #include "broker/net/http/reply.hpp"
 #include "cluster/net/addresses.hpp"
 #include "storage/base/log.hpp"
@@ -55,6 +56,15 @@ void NodeCluster::peer_message(const NodeId& node, LinkClass kind, BytesView mes
   if (own_data_ && !founding_->directory()) return;
   founding_->on_message(node, heard, clock_.now());
   carry_out();
+}
+
+void NodeCluster::join_requested(const cluster::JoinRequest& request) {
+  const auto done = [this, number = request.number](Bytes reply) {
+    asio::post(context_,
+               [this, number, reply = std::move(reply)] { peers_->answer_join(number, reply); });
+  };
+  if (host_ != nullptr) return host_->answer_join(request, done);
+  done(encode_join_reply(JoinRefusal{"the node is starting, or is not a member; try again"}));
 }
 
 // ---- for PeerCore ------------------------------------------------------------------------------

@@ -1,13 +1,13 @@
 #include "broker/app/membership/cluster_membership.hpp"
 
 #include <algorithm>
-#include <array>
 #include <csignal>
 
 #include "broker/app/cluster/cluster_file.hpp"
 #include "broker/config/shared_settings.hpp"
 #include "cluster/lanes/replica_plan.hpp"
 #include "storage/base/log.hpp"
+#include "storage/tables/lane_data.hpp"
 
 namespace naru::broker {
 
@@ -18,7 +18,8 @@ bool is_stop_signal_pending() {
   sigset_t pending;
   sigemptyset(&pending);
   sigpending(&pending);
-  return sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1;
+  return sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1 ||
+         sigismember(&pending, restart_signal()) == 1;
 }
 
 // An unreplicated node serves its lanes without any peer, so it waits only briefly for one.
@@ -26,17 +27,6 @@ void await_peer_clock(NodeClock& clock) {
   const Instant until = clock.now() + Seconds{2};
   while (!clock.is_settled() && clock.now() < until) std::this_thread::sleep_for(Millis{10});
   clock.settle_alone();
-}
-
-// Also returns true if the store cannot be read. Recovery reports that error later.
-bool has_lane_rows(const storage::KvStore& store) {
-  using storage::Family;
-  constexpr std::array families{Family::session,  Family::cursor, Family::inbound,
-                                Family::retained, Family::ledger, Family::stream};
-  return std::ranges::any_of(families, [&](Family family) {
-    const auto rows = store.scan(family, {}, {});
-    return rows->valid() || !rows->status();
-  });
 }
 
 }  // namespace
@@ -56,7 +46,7 @@ Result<void> ClusterMembership::join(const Config& config, const NodeStore& stor
   cluster = std::make_unique<NodeCluster>(
       config.cluster, NodeCluster::Places{config.persistence_location, config.api_socket}, clock,
       routes);
-  const bool has_data = has_lane_rows(*store.look);
+  const bool has_data = storage::has_lane_rows(*store.look);
   const FormatVersion allowed = FormatKeeper::highest_allowed(config);
   auto started = cluster->start(
       {.node = store.node.node,

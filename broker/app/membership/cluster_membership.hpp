@@ -19,8 +19,8 @@ namespace naru::broker {
 
 struct ClusterMembership {
   // Does nothing unless the configuration has a cluster section. Otherwise blocks until this node
-  // is a member of a cluster whose format version it writes. Returns Errc::unavailable if SIGTERM
-  // or SIGINT arrives first.
+  // is a member of a cluster whose format version it writes. Returns Errc::unavailable if SIGTERM,
+  // SIGINT or restart_signal() arrives first.
   Result<void> join(const Config& config, const NodeStore& store, NodeClock& clock,
                     SharedRoutes& routes);
 

@@ -8,6 +8,7 @@
 
 #include "broker/app/endpoint/api_endpoint.hpp"
 #include "broker/app/membership/cluster_membership.hpp"
+#include "broker/app/node/join_server.hpp"
 #include "broker/app/node/pulse.hpp"
 #include "broker/app/store/disk_watch.hpp"
 #include "broker/app/store/node_clock.hpp"
@@ -18,18 +19,23 @@ class ClusterServices final : public ClusterHost {
  public:
   ClusterServices(const NodeClock& clock, const Shards& shards, std::size_t shard_count,
                   const ClusterMembership& membership, NodePressure& pressure,
-                  const DiskWatch& disk, ApiEndpoint& api)
+                  const DiskWatch& disk, ApiEndpoint& api, JoinServer& joins)
       : clock_(clock),
         shards_(shards),
         membership_(membership),
         pressure_(pressure),
         disk_(disk),
         api_(api),
+        joins_(joins),
         pulse_(shard_count) {}
 
   void use_view(const ClusterView& view, std::function<void()> done) override;
   void put_far(FarMail&& mail, std::function<void()> done) override;
   void answer_passed(passed::Request request, std::function<void(passed::Response)> done) override;
+  void answer_join(const cluster::JoinRequest& request,
+                   const std::function<void(Bytes)>& done) override {
+    joins_.answer(request, done);
+  }
   StoreMillis store_now() const override { return clock_.store_now(); }
   cluster::Health health() override;
   DiskRoom disk_room() const override { return disk_.room(); }
@@ -41,6 +47,7 @@ class ClusterServices final : public ClusterHost {
   NodePressure& pressure_;
   const DiskWatch& disk_;
   ApiEndpoint& api_;
+  JoinServer& joins_;
   Pulse pulse_;
 };
 

@@ -65,7 +65,7 @@ Node::Node(Config config, NodeVariation variation)
     : config_(std::move(config)),
       variation_(std::move(variation)),
       cluster_services_(clock_, shards_, shard_count(config_), membership_,
-                        shard_services_.pressure(), resources_.disk(), api_),
+                        shard_services_.pressure(), resources_.disk(), api_, joins_),
       reloader_(
           config_, clock_.system(),
           {gate_, access_, limiter_, listeners_, membership_, shards_, rules_, routes_, sinks_,

@@ -36,6 +36,7 @@ class Node {
   // an empty string if there is none.
   std::string stuck_part(Duration limit);
   Reloader& reloader() { return reloader_; }
+  JoinServer& joins() { return joins_; }
   Instant now() const { return clock_.now(); }
   std::int64_t connections() const { return limiter_.open(); }
   const std::vector<OpenListener>& listeners() const { return listeners_; }
@@ -78,6 +79,7 @@ class Node {
       shards_,  membership_, access_,
       limiter_, services_,   [this](Instant now) { housekeeper_.on_shard_turn(now); }};
   BridgeServices bridge_services_{clock_.system(), shards_, limiter_};
+  JoinServer joins_{membership_, api_, threads_};
   ClusterServices cluster_services_;
   Bridges bridges_{bridge_services_};
   Sinks sinks_{clock_.system(), shards_};

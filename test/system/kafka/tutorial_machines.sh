@@ -11,7 +11,16 @@ localize() {
   sed -E -e "s#(^|[^[:alnum:]])(/etc/|/var/|/run/|/backup)#\1$SITE/$machine\2#g" \
     -e "s/(-[oR]) naru/\1 $SERVICE_USER/; s/-g naru/-g $SERVICE_GROUP/" \
     -e "s/^listener [0-9]+$/& $machine/" \
-    -e "/^cluster_(address|members) [^:]*$/s/[0-9.]+/&:$PEER_PORT/g"
+    -e "s#--address [0-9.]+#&:$PEER_PORT --name node-$machine --config $PWD/etc/naru/naru.conf#"
+}
+
+localize_configuration() {
+  local file text
+  for file in etc/naru/naru.conf etc/naru/conf.d/*.conf; do
+    [ -f "$file" ] || continue
+    text=$(localize < "$file")
+    echo "$text" > "$file"
+  done
 }
 
 ssh() (
@@ -21,6 +30,7 @@ ssh() (
   umask 022
   unset NARU_URL NARU_TOKEN NARU_API_CAFILE
   export NARU_SOCKET=$PWD/run/naru/naru.sock
+  localize_configuration
   eval "$(localize <<< "$*")"
 )
 
@@ -31,17 +41,10 @@ scp() {
 
 # Replaces the current process. As root, the test also checks the tutorial's file permissions.
 exec_as_service() {
-  local file text
-  for file in etc/naru/naru.conf etc/naru/conf.d/*.conf; do
-    [ -f "$file" ] || continue
-    text=$(localize < "$file")
-    echo "$text" > "$file"
-  done
+  localize_configuration
   [ "$EUID" -eq 0 ] || exec "$@"
   exec setpriv --reuid "$SERVICE_USER" --regid "$SERVICE_GROUP" --clear-groups "$@"
 }
-
-runuser() (exec_as_service "${@:4}")
 
 sudo() (
   [ "$1" != -u ] || exec_as_service "${@:3}"
@@ -50,7 +53,7 @@ sudo() (
 
 start_service() {
   # The lock is held until narud exits.
-  (flock 9 && exec_as_service narud -c etc/naru/naru.conf "$@") 9> lock >> narud.log 2>&1 &
+  (flock 9 && exec_as_service narud -c etc/naru/naru.conf) 9> lock >> narud.log 2>&1 &
   echo $! > pid
 }
 
@@ -62,17 +65,16 @@ await_service() { until naru health &> /dev/null; do sleep 0.2; done; }
 apt-get() {
   [ "$1" = install ] || return 0
   mkdir -p etc/naru/conf.d
-  cp "$DEPLOY/deb/naru.conf" etc/naru/
+  # The default listener would have the same address on all machines.
+  { cat "$DEPLOY/deb/naru.conf" && echo "listener auto $machine"; } > etc/naru/naru.conf
   install -d -o "$SERVICE_USER" -m 750 var/lib/naru run/naru
-  start_service --listen auto
+  start_service
   await_service
 }
 
 systemctl() {
   case $* in
-    daemon-reload) ;;
     "reload naru") naru config reload > /dev/null ;;
-    "restart --no-block naru") stop_service && start_service ;;
     "start naru") start_service && await_service ;;
     "stop naru") stop_service ;;
     *) return 1 ;;

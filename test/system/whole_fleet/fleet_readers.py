@@ -28,7 +28,7 @@ NOT_READING = {
     "naru ca template": "delete set",
     "naru campaign": "cancel pause resume",
     "naru clients": "balance forget kick",
-    "naru cluster": "backup init restart-lanes restore retire upgrade",
+    "naru cluster": "backup create init join restart-lanes restore retire token upgrade",
     "naru cmd": "cancel send",
     "naru config": "reload",
     "naru context": "delete list set use",

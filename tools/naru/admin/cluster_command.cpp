@@ -9,6 +9,7 @@
 #include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/output.hpp"
+#include "tools/naru/cluster/setup_commands.hpp"
 
 namespace naru::tools {
 namespace {
@@ -72,10 +73,12 @@ Outcome run_upgrade(const Invocation& invocation) {
 
 void add_cluster_command(CLI::App& app, Invocation& invocation) {
   CLI::App& cluster = add_command_group(
-      app, "cluster", "Create, shrink, repair, back up or restore a cluster", "cluster init");
+      app, "cluster", "Create, join, shrink, repair, back up or restore a cluster",
+      "cluster create");
+  add_cluster_setup_commands(cluster, invocation);
   CLI::App* init = cluster.add_subcommand(
       "init",
-      "Create a cluster from this node and its data; the node must be waiting for a cluster");
+      "Create a cluster from a node that you have configured by hand, and that waits for one");
   init->footer("Example: naru cluster init");
   init->callback(
       [&invocation] { invocation.run = [&invocation] { return run_init(invocation); }; });

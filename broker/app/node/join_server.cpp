@@ -1,0 +1,53 @@
+// broker/app/node/join_server.cpp
+#include "broker/app/node/join_server.hpp"
+
+#include <boost/asio/post.hpp>
+#include <nlohmann/json.hpp>
+
+#include "broker/calls/call.hpp"
+#include "broker/config/join/offer_files.hpp"
+#include "storage/base/log.hpp"
+
+namespace naru::broker {
+namespace {
+
+Bytes refuse_join(const cluster::JoinRequest& request, std::string reason) {
+  log(Severity::warning, "join_refused", {{"address", request.address}, {"reason", reason}});
+  return encode_join_reply(JoinRefusal{std::move(reason)});
+}
+
+}  // namespace
+
+void JoinServer::answer(const cluster::JoinRequest& request,
+                        const std::function<void(Bytes)>& done) {
+  if (!api_.is_open()) return done(refuse_join(request, "the node is starting; try again"));
+  api_.answer(
+      make_request("GET", "/v1/cluster/join-token"), [this, request, done](HttpResponse current) {
+        boost::asio::post(*threads_.reader, [this, request, done, current = std::move(current)] {
+          done(make_reply(request, current));
+        });
+      });
+}
+
+Bytes JoinServer::make_reply(const cluster::JoinRequest& request,
+                             const HttpResponse& current) const {
+  if (current.status != 200)
+    return refuse_join(request, "the cluster cannot check the token: " + reason_of(current));
+  const Json record = parse_json(current.body).value_or(Json::object());
+  if (record.value("id", Bytes{}) != request.token_id) {
+    return refuse_join(request,
+                       "the token has been replaced; print the current one with `naru cluster "
+                       "token` on a member");
+  }
+  Result<JoinOffer> offer = read_join_offer(config_file_);
+  if (!offer) return refuse_join(request, "the node cannot read its files: " + offer.error().text);
+  for (const MemberFacts& member : membership_.members()) {
+    offer->members.push_back({member.details.name, member.address, member.is_reachable()});
+    if (member.state == "self")
+      offer->host = parse_host_port(member.address, cluster_port).value_or(HostPort{}).host;
+  }
+  log(Severity::notice, "join_served", {{"address", request.address}});
+  return encode_join_reply(std::move(*offer));
+}
+
+}  // namespace naru::broker
