@@ -149,6 +149,8 @@ ROUTES_BY_ROLE = {
         GET /v1/clients/{client_id}/traces/{id}
         DELETE /v1/clients/{client_id}/traces/{id}
         POST /v1/cluster
+        GET /v1/cluster/join-token
+        POST /v1/cluster/join-token
         POST /v1/cluster/upgrade
         POST /v1/config/reload
         DELETE /v1/devices/{device}

@@ -9,14 +9,15 @@ import shutil
 import signal
 import socket
 import stat
+import subprocess
 
 import pytest
 from certificates import Authority, openssl
 from cluster_actions import naru
-from command_devices import send_command, take_commands
+from command_devices import send_command
 from http_api import run_naru
 from installed_machine import Machine
-from narud_server import wait_until
+from narud_server import naru_binary, wait_until
 from ports import free_port
 from raw_mqtt import WAIT, Client
 
@@ -99,7 +100,7 @@ def test_three_commands_make_a_cluster_that_survives_its_first_node(machines, st
     command = "/v1/devices/car1/commands/before"
     wait_until(lambda: second.api("GET", command)[0] == 200, 60, "the command")
 
-    # A reinstalled machine joins with the first token, and replaces the member that it was.
+    # A reinstalled machine joins again, and replaces the member that it was.
     names = second.member_names()
     (first.etc / "conf.d/cluster.conf").unlink()
     (first.etc / "cluster.key").unlink()
@@ -117,9 +118,9 @@ def test_cars_get_signed_commands_on_a_joined_node(machines, stack, tmp_path):
     openssl("genpkey", "-algorithm", "ed25519", "-out", etc / "commands.key")
     openssl("pkey", "-in", etc / "commands.key", "-pubout", "-out", tmp_path / "commands.pem")
     (etc / "acl").write_text("pattern readwrite vehicles/%u/#\n")
-    (etc / "passwords").write_text("")
     naru(first, "ca", "init", etc / "device-ca")
-    naru(first, "passwd", "-b", etc / "passwords", "car1", "secret")
+    passwd = [naru_binary(), "passwd", etc / "passwords", "car1"]
+    subprocess.run(passwd, input=b"secret\n", check=True)
     first.configure(
         f"password_file {etc}/passwords\nacl_file {etc}/acl\ndevice_ca {etc}/device-ca\n"
         f"command_signing_key {etc}/commands.key\n"
@@ -136,12 +137,14 @@ def test_cars_get_signed_commands_on_a_joined_node(machines, stack, tmp_path):
     naru(second, "ca", "issue", "car2", "--template", "car", "--out", tmp_path)
     secure, (_, second.port) = second.listeners
     context = authority.context((tmp_path / "car2.crt", tmp_path / "car2.key"))
-    stream = context.wrap_socket(socket.create_connection(secure, WAIT), server_hostname="localhost")
+    plain = socket.create_connection(secure, WAIT)
+    stream = context.wrap_socket(plain, server_hostname="localhost")
     with_certificate = stack.enter_context(contextlib.closing(Client(0, stream=stream)))
     with_certificate.connect("car2")
     with_password = connect(stack, second, "car1", username="car1", password="secret")
-    for car in with_password, with_certificate:
-        send_command(second, take_commands(car).client_id, "unlock")
+    for name, car in ("car1", with_password), ("car2", with_certificate):
+        assert car.subscribe(f"vehicles/{name}/commands/+", 1) == 1
+        send_command(second, name, "unlock")
         payload = car.take(30).payload
         (tmp_path / "signed").write_bytes(payload[:-104])
         (tmp_path / "signature").write_bytes(base64.b64decode(json.loads(payload)["signature"]))

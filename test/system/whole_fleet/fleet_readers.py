@@ -485,8 +485,9 @@ def cluster(read, model):
     if is_cluster:
         assert read.get("lanes/moves")["step"] == "resting"
         assert read.get("drain")["lanes"] == members[own]
+        assert read.get("cluster/join-token")["id"]
     else:
-        for route in ("lanes/moves", "drain"):
+        for route in ("lanes/moves", "drain", "cluster/join-token"):
             assert "cluster" in read.get(route, status=409)["error"]
 
 
