@@ -19,7 +19,7 @@ from http_api import run_naru
 from installed_machine import Machine
 from narud_server import naru_binary, wait_until
 from ports import free_port
-from raw_mqtt import WAIT, Client
+from raw_mqtt import V5, WAIT, Client, keep
 
 TOKEN_PREFIX = "naru-join-"
 
@@ -89,7 +89,8 @@ def test_three_commands_make_a_cluster_that_survives_its_first_node(machines, st
     ]
     assert stat.S_IMODE((first.etc / "cluster.key").stat().st_mode) == 0o640
     assert "one more machine" in second.run("join", created.stdout.strip()).stderr
-    assert "three copies" in third.run("join", stdin=created.stdout).stderr
+    progress = third.run("join", stdin=created.stdout).stderr
+    assert "of 256 lanes are complete" in progress and "three copies" in progress
     assert {len(each["replicas"]) for each in third.get("/v1/lanes")["lanes"]} == {3}
     await_green(third)
 
@@ -178,6 +179,15 @@ def test_a_wrong_token_a_closed_port_and_data_each_have_their_error(founded, sta
     second.data.rename(second.directory / "aside")
     second.start().run("join", token)
     assert len(first.member_names()) == 2
+
+
+def test_a_session_or_a_retained_message_counts_as_data(founded, machines, stack):
+    _, second, token = founded
+    connect(stack, second, "car1", **keep(V5)).subscribe("a", 1)
+    third = machines[2].start()
+    connect(stack, third, "").publish("a", "kept", 1, retain=True)
+    for machine in second, third:
+        assert "this node has data" in refusal(machine, "join", token)
 
 
 def test_a_replaced_token_is_refused_by_every_member(founded, machines):

@@ -23,8 +23,10 @@ localize_configuration() {
   done
 }
 
+log_in() { machine=${1#root@}; }
+
 ssh() (
-  machine=${1#root@}
+  log_in "$1"
   shift
   cd "$SITE/$machine" || exit
   umask 022
