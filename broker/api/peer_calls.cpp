@@ -11,6 +11,7 @@
 #include "broker/services/commands/command_calls.hpp"
 #include "broker/services/commands/sender_calls.hpp"
 #include "broker/services/devices/tag_calls.hpp"
+#include "broker/services/firmware/copy_calls.hpp"
 #include "broker/services/firmware/count_versions.hpp"
 #include "broker/services/firmware/download_check.hpp"
 #include "broker/services/streams/give_way_calls.hpp"
@@ -47,6 +48,9 @@ constexpr std::array peer_call_rows{
     row_of<FindReadDenial>(),
     row_of<RedeemTicket>(),
     row_of<CountVersions>(),
+    row_of<ListFirmwareCopies>(),
+    row_of<ReadFirmwarePiece>(),
+    row_of<CheckFirmwareCopy>(),
     row_of<SumStreamBytes>(),
     row_of<ListStreamStarts>(),
     row_of<MeasureYield>(),

@@ -15,8 +15,8 @@ std::vector<OptionRow<Config>> with_firmware_options(std::vector<OptionRow<Confi
   using F = FirmwareConfig;
   rows.insert(rows.end(), {
     access_option<&F::firmware_url, Config>({.key = "firmware_url", .help = "Address at which devices reach a listener with protocol http_firmware, such as https://broker.example:8443. Turns on firmware, and reserves the topics under $firmware/."}),
-    access_option<&F::firmware_directory, Config>({.key = "firmware_directory", .help = "Directory of the firmware files of a single node. Defaults to firmware in the data directory."}),
-    access_option<&F::firmware_bucket, Config>({.key = "firmware_bucket", .help = "S3 bucket of the firmware files, which a cluster needs. Downloads are redirected to it."}),
+    access_option<&F::firmware_directory, Config>({.key = "firmware_directory", .help = "Directory of this node's firmware files, which no other node may use. Defaults to firmware in the data directory."}),
+    access_option<&F::firmware_bucket, Config>({.key = "firmware_bucket", .help = "S3 bucket of the firmware files. Downloads are redirected to it. If not set, each node keeps the files on its disk."}),
     access_option<&F::firmware_s3_endpoint, Config>({.key = "firmware_s3_endpoint", .help = "Address of an S3-compatible server, such as https://minio.example:9000. Nodes and devices must reach it. Defaults to Amazon S3."}),
     access_option<&F::firmware_s3_region, Config>({.key = "firmware_s3_region", .default_text = "us-east-1", .help = "Region of firmware_bucket."}),
     access_option<&F::firmware_s3_access_key_id, Config>({.key = "firmware_s3_access_key_id", .help = "Access key for firmware_bucket. If not set, credentials come from the environment, a web identity token, a profile or a container endpoint."}),
@@ -50,8 +50,6 @@ std::vector<ConfigFault> faults_of_firmware(const Config& config) {
       "must look like https://broker.example:8443");
   add(!has_listener, "firmware_url", "needs a listener with 'protocol http_firmware'");
   add(!config.commands, "firmware_url", "needs commands; remove 'commands false'");
-  add(!has_bucket && !config.cluster.name.empty(), "firmware_url",
-      "needs a firmware_bucket in a cluster, so that every node has the files");
   add(has_bucket && !config.firmware_directory.empty(), "firmware_directory",
       "cannot be combined with firmware_bucket");
   add(!is_alphanumeric_or(config.firmware_bucket, ".-_"), "firmware_bucket",

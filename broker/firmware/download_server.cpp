@@ -9,7 +9,6 @@
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 
-#include "broker/firmware/byte_range.hpp"
 #include "broker/net/http/no_throw.hpp"
 #include "broker/net/http/reply.hpp"
 #include "broker/net/socket/descriptor_reserve.hpp"
@@ -20,7 +19,9 @@ namespace naru::broker {
 namespace {
 
 constexpr std::uint64_t download_piece_bytes = std::uint64_t{32} << 10;
-constexpr Seconds finder_timeout{15};
+constexpr std::uint64_t relayed_piece_bytes = std::uint64_t{64} << 10;
+constexpr long relays_max = 64;  // Their pieces share the bulk link with the API's calls.
+constexpr Seconds shard_timeout{15};
 constexpr int download_niceness = 15;
 
 class FileReader {
@@ -50,35 +51,27 @@ HttpResponse refuse_download(const Bytes& key, const Bytes& reason) {
   return refuse(503, "the file cannot be read; see the broker's log");
 }
 
-HttpResponse send_file(const Bytes& path, const DownloadedFile& file, BytesView range_header) {
-  const std::optional<ByteRange> wanted = parse_byte_range(range_header, file.size);
-  const ByteRange range = wanted.value_or(ByteRange{0, file.size});
-  const Bytes total = '/' + std::to_string(file.size) + "\r\n";
-  if (range.first == range.end) {
-    HttpResponse response = refuse(416, "the range is beyond the end of the file");
-    response.fields = "Content-Range: bytes *" + total;
-    return response;
-  }
+// Errc::busy is a limit of this node. Any other error is a fault of the file.
+Result<decltype(HttpResponse::more)> read_own_file(const Bytes& path, std::uint64_t size,
+                                                   ByteRange range) {
   const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd < 0) return refuse_download(file.key, std::generic_category().message(errno));
+  if (fd < 0) return Error{Errc::io, std::generic_category().message(errno)};
   const auto reader = std::make_shared<FileReader>(fd, range);
   if (!DescriptorReserve::of_process().admit(fd))
-    return refuse(503, "the broker is at its limit of open files; try again");
-  if (std::cmp_not_equal(::lseek(fd, 0, SEEK_END), file.size))
-    return refuse_download(file.key, "its size has changed");
-  HttpResponse response{wanted ? 206U : 200U, {}, {}, "application/octet-stream"};
-  response.more = [reader] { return reader->next(); };
-  response.length = range.end - range.first;
-  response.etag = '"' + file.sha256 + '"';
-  response.fields = "Accept-Ranges: bytes\r\n";
-  if (wanted) {
-    response.fields += "Content-Range: bytes " + std::to_string(range.first) + '-' +
-                       std::to_string(range.end - 1) + total;
-  }
-  return response;
+    return Error{Errc::busy, "the broker is at its limit of open files; try again"};
+  if (std::cmp_not_equal(::lseek(fd, 0, SEEK_END), size))
+    return Error{Errc::corrupt, "its size has changed"};
+  return decltype(HttpResponse::more){[reader] { return reader->next(); }};
 }
 
 }  // namespace
+
+struct DownloadServer::RelayedFile {
+  Bytes key;
+  ByteRange left;
+  std::shared_ptr<bool> counted;
+  Bytes first_piece{};  // Empty once it is sent.
+};
 
 Result<void> DownloadServer::start(std::vector<PublicSocket> sockets) {
   for (PublicSocket& socket : sockets) {
@@ -107,31 +100,93 @@ void DownloadServer::stop() {
   servers_.clear();
 }
 
-awaitable<Result<DownloadedFile>> DownloadServer::find(std::vector<Bytes> path) {
-  struct Search {
+template <class Value>
+awaitable<Result<Value>> DownloadServer::await_done(std::function<void(const Done<Value>&)> start) {
+  struct Wait {
     boost::asio::steady_timer timer;
-    Result<DownloadedFile> found = Error{Errc::unavailable, "the node is busy; try again"};
+    Result<Value> result = Error{Errc::busy, "the node is busy; try again"};
   };
-  const auto search = std::make_shared<Search>(boost::asio::steady_timer{*io_, finder_timeout});
-  find_(std::move(path), [io = io_, weak = std::weak_ptr{search}](Result<DownloadedFile> found) {
-    boost::asio::post(*io, [weak, found = std::move(found)] {
-      const std::shared_ptr<Search> waiting = weak.lock();
+  const auto wait = std::make_shared<Wait>(boost::asio::steady_timer{*io_, shard_timeout});
+  start([io = io_, weak = std::weak_ptr{wait}](Result<Value> result) {
+    boost::asio::post(*io, [weak, result = std::move(result)]() mutable {
+      const std::shared_ptr<Wait> waiting = weak.lock();
       if (!waiting) return;
-      waiting->found = found;
+      waiting->result = std::move(result);
       waiting->timer.cancel();
     });
   });
-  auto woken = co_await search->timer.async_wait(no_throw);
+  auto woken = co_await wait->timer.async_wait(no_throw);
   static_cast<void>(woken);
-  co_return search->found;
+  co_return std::move(wait->result);
+}
+
+awaitable<Result<Bytes>> DownloadServer::relay_piece(RelayedFile* file) {
+  const ByteRange range{file->left.first,
+                        std::min(file->left.first + relayed_piece_bytes, file->left.end)};
+  file->left.first = range.end;
+  return await_done<Bytes>(std::bind_front(relay_, file->key, range));
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine keeps its arguments.
+awaitable<std::optional<Bytes>> DownloadServer::next_relayed(std::shared_ptr<RelayedFile> file) {
+  if (!file->first_piece.empty() || file->left.first == file->left.end)
+    co_return std::exchange(file->first_piece, {});
+  Result<Bytes> piece = co_await relay_piece(file.get());
+  if (!piece) co_return std::nullopt;
+  co_return std::move(*piece);
+}
+
+// The first piece is read before the response begins, so a file that no node has gets a refusal.
+awaitable<Result<DownloadServer::Pieces>> DownloadServer::relay_file(Bytes key, ByteRange range) {
+  if (relays_.use_count() > relays_max)
+    co_return Error{Errc::busy, "this node does not have the file yet, and is busy; try again"};
+  const auto file = std::make_shared<RelayedFile>(std::move(key), range, relays_);
+  Result<Bytes> piece = co_await relay_piece(file.get());
+  if (!piece) co_return piece.error();
+  file->first_piece = std::move(*piece);
+  co_return Pieces{std::bind_front(&DownloadServer::next_relayed, this, file)};
+}
+
+// NOLINTBEGIN(performance-unnecessary-value-param): a coroutine keeps its arguments.
+awaitable<HttpResponse> DownloadServer::send_file(Bytes path, DownloadedFile file,
+                                                  Bytes range_header) {
+  // NOLINTEND(performance-unnecessary-value-param)
+  const std::optional<ByteRange> wanted = parse_byte_range(range_header, file.size);
+  const ByteRange range = wanted.value_or(ByteRange{0, file.size});
+  const Bytes total = '/' + std::to_string(file.size) + "\r\n";
+  if (range.first == range.end) {
+    HttpResponse response = refuse(416, "the range is beyond the end of the file");
+    response.fields = "Content-Range: bytes *" + total;
+    co_return response;
+  }
+  Result<Pieces> pieces = read_own_file(path, file.size, range);
+  if (!pieces && pieces.error().code != Errc::busy && relay_)
+    pieces = co_await relay_file(file.key, range);
+  if (!pieces) {
+    const Error error = pieces.error();
+    co_return error.code == Errc::busy ? refuse(503, error.text)
+                                       : refuse_download(file.key, error.text);
+  }
+  HttpResponse response{wanted ? 206U : 200U, {}, {}, "application/octet-stream"};
+  response.more = std::move(*pieces);
+  response.length = range.end - range.first;
+  response.etag = '"' + file.sha256 + '"';
+  response.fields = "Accept-Ranges: bytes\r\n";
+  if (wanted) {
+    response.fields += "Content-Range: bytes " + std::to_string(range.first) + '-' +
+                       std::to_string(range.end - 1) + total;
+  }
+  co_return response;
 }
 
 awaitable<HttpResponse> DownloadServer::answer(HttpRequest request) {
-  const Result<DownloadedFile> file = co_await find(std::move(request.path));
+  auto finding = await_done<DownloadedFile>(std::bind_front(find_, std::move(request.path)));
+  const Result<DownloadedFile> file = co_await std::move(finding);
   if (!file) co_return refuse(file.error().code == Errc::not_found ? 404 : 503, file.error().text);
   const Result<FirmwareStore::Location> location = store_->locate(file->key, request.method);
   if (!location) co_return refuse_download(file->key, location.error().text);
-  if (location->url.empty()) co_return send_file(location->path, *file, request.headers.range);
+  if (location->url.empty())
+    co_return co_await send_file(location->path, *file, std::move(request.headers.range));
   HttpResponse response{307, "{}", {}};
   response.fields = "Location: " + location->url + "\r\n";
   co_return response;

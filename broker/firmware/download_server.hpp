@@ -4,10 +4,13 @@
 // with a low priority, so that TLS and the reading of files take no time from MQTT.
 //
 // Does IO. Owned by FirmwareService. A download holds one piece of 32 KiB and two descriptors.
+// If this node lacks the file, a download holds one piece of 64 KiB from another node instead, and
+// at most 64 downloads do that at a time.
 #pragma once
 
 #include <thread>
 
+#include "broker/firmware/byte_range.hpp"
 #include "broker/firmware/firmware_store.hpp"
 #include "broker/net/http/http_server.hpp"
 
@@ -20,26 +23,41 @@ struct DownloadedFile {
 
 class DownloadServer {
  public:
-  // Finds the file that a path gives access to. `done` may be called on any thread, or never.
-  using Done = std::function<void(Result<DownloadedFile>)>;
-  using Finder = std::function<void(std::vector<Bytes> path, Done done)>;
+  // It may be called on any thread, or never.
+  template <class Value>
+  using Done = std::function<void(Result<Value>)>;
+  // Finds the file that a path gives access to.
+  using Finder = std::function<void(const std::vector<Bytes>& path, const Done<DownloadedFile>&)>;
+  // Reads exactly this range from another node.
+  using Relay = std::function<void(const Bytes& key, ByteRange range, const Done<Bytes>&)>;
 
-  DownloadServer(std::shared_ptr<FirmwareStore> store, Finder find)
-      : store_(std::move(store)), find_(std::move(find)) {}
+  // `relay` is null if no other node can have a file.
+  DownloadServer(std::shared_ptr<FirmwareStore> store, Finder find, Relay relay)
+      : store_(std::move(store)), find_(std::move(find)), relay_(std::move(relay)) {}
   ~DownloadServer() { stop(); }
   DownloadServer(const DownloadServer&) = delete;
   DownloadServer& operator=(const DownloadServer&) = delete;
 
   Result<void> start(std::vector<PublicSocket> sockets);
-  // Cuts off the downloads, which their devices resume. The finder is not called afterwards.
+  // Cuts off the downloads, which their devices resume. No callback is called afterwards.
   void stop();
 
  private:
-  awaitable<Result<DownloadedFile>> find(std::vector<Bytes> path);
+  using Pieces = decltype(HttpResponse::more);
+  struct RelayedFile;
+
+  template <class Value>
+  awaitable<Result<Value>> await_done(std::function<void(const Done<Value>&)> start);
+  awaitable<Result<Bytes>> relay_piece(RelayedFile* file);
+  awaitable<std::optional<Bytes>> next_relayed(std::shared_ptr<RelayedFile> file);
+  awaitable<Result<Pieces>> relay_file(Bytes key, ByteRange range);
+  awaitable<HttpResponse> send_file(Bytes path, DownloadedFile file, Bytes range_header);
   awaitable<HttpResponse> answer(HttpRequest request);
 
   const std::shared_ptr<FirmwareStore> store_;
   const Finder find_;
+  const Relay relay_;
+  const std::shared_ptr<bool> relays_ = std::make_shared<bool>();  // Each RelayedFile has a copy.
   // Shared with each `done`, which can outlive this object.
   const std::shared_ptr<boost::asio::io_context> io_ = std::make_shared<boost::asio::io_context>(1);
   std::vector<std::unique_ptr<HttpServer>> servers_;

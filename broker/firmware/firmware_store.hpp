@@ -41,8 +41,6 @@ class FirmwareStore {
   virtual void cancel() {}  // Makes the calls of other threads fail from now on.
 };
 
-// It refuses a file that would fill the disk beyond `disk_percent`.
-Result<std::shared_ptr<FirmwareStore>> open_directory_store(Bytes directory, unsigned disk_percent);
 // `endpoint` is empty for Amazon S3. It contacts no server yet.
 Result<std::shared_ptr<FirmwareStore>> open_bucket_store(const Bytes& bucket, const Bytes& endpoint,
                                                          AwsAccess access);

@@ -74,7 +74,8 @@ Result<void> Services::open(const Config& config, const Shards& shards, Control&
                             Access access) {
   parts_ = std::make_unique<Parts>(config, shards, control, std::move(access));
   Parts& parts = *parts_;
-  auto firmware = FirmwareService::open(config, parts.first, control, parts.mirror);
+  auto firmware = FirmwareService::open(
+      config, parts.first, {control, parts.mirror, firmware_health_, config.cluster.witness});
   if (!firmware) return firmware.error();
   parts.firmware = std::move(*firmware);
   set_ = {.audit = &parts.audit,

@@ -13,6 +13,7 @@
 #include "broker/auth/gate.hpp"
 #include "broker/config/config.hpp"
 #include "broker/net/http/http_server.hpp"
+#include "broker/services/firmware/copy_health.hpp"
 #include "broker/services/set/service_set.hpp"
 #include "broker/session/leader/reconnect_tracker.hpp"
 #include "broker/shard/loop/shards.hpp"
@@ -36,6 +37,8 @@ class Services {
   Result<void> open(const Config& config, const Shards& shards, Control& control, Access access);
   const ServiceSet& set() const { return set_; }
   RecordMirror& mirror();
+  // The value is read on shard 0. It is empty before open().
+  const CopyHealth& firmware_health() const { return firmware_health_; }
 
   // The command of an MQTT client goes through `api`, like any caller's, for its limits and audit.
   void start(const Handler& api, bool has_api_listener);
@@ -55,6 +58,7 @@ class Services {
 
   const LocalConnect connect_;
   ServiceSet set_;
+  CopyHealth firmware_health_;
   std::unique_ptr<Parts> parts_;  // Null before open().
 };
 

@@ -84,9 +84,21 @@ class Node {
   Bridges bridges_{bridge_services_};
   Sinks sinks_{clock_.system(), shards_};
   Sources sources_{clock_, shards_, shard_services_.pressure()};
-  NodeStatus status_{
-      config_, clock_, store_,   threads_, resources_, membership_, listeners_,
-      routes_, rules_, bridges_, sinks_,   sources_,   reloader_,   access_.denied_users()};
+  NodeStatus status_{config_,
+                     clock_,
+                     store_,
+                     threads_,
+                     resources_,
+                     membership_,
+                     listeners_,
+                     routes_,
+                     rules_,
+                     bridges_,
+                     sinks_,
+                     sources_,
+                     reloader_,
+                     access_.denied_users(),
+                     services_.firmware_health()};
   Reloader reloader_;
   NodeControl control_{status_, shards_, rules_, sinks_, reloader_, status_.backup_watch};
   Housekeeper housekeeper_{config_,  clock_,      store_,

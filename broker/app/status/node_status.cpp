@@ -11,6 +11,7 @@
 #include "broker/calls/node_health.hpp"
 #include "broker/calls/replication_facts.hpp"
 #include "broker/net/socket/descriptor_reserve.hpp"
+#include "broker/services/firmware/copy_health.hpp"
 #include "storage/tables/journal.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -73,6 +74,7 @@ std::vector<std::string> gather_own_problems(const NodeStatus& node,
   add({damage_problem(node.config, node.store, node.membership), node.store.log_guard.problem()});
   add(definition_problems(node));
   add(node.rule_watch.problems());
+  add(node.firmware.problems);
   if (node.store.erasures.is_scrub_overdue) {
     add(
         {"erased data is still in this node's files, because its scrub fails or is overdue; see "
@@ -172,6 +174,7 @@ std::vector<std::string> NodeStatus::own_warnings(const NodeFacts& facts) const 
   std::ranges::copy(facts.certificate_warnings, std::back_inserter(warnings));
   std::ranges::move(reloader.certificate_warnings(), std::back_inserter(warnings));
   std::ranges::copy(flapping_watch.warnings(), std::back_inserter(warnings));
+  std::ranges::copy(firmware.warnings, std::back_inserter(warnings));
   if (const std::string text = denied_users.warning(clock.now()); !text.empty())
     warnings.push_back(text);
   if (const std::string text = backup_watch.warning(clock.wall()); !text.empty())

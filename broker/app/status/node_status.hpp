@@ -26,6 +26,7 @@ namespace naru::broker {
 
 class DeniedUsers;
 class Reloader;
+struct CopyHealth;
 
 struct NodeStatus {
   NodeFacts gather() const;
@@ -47,6 +48,7 @@ struct NodeStatus {
   const Sources& sources;
   const Reloader& reloader;
   const DeniedUsers& denied_users;
+  const CopyHealth& firmware;
   RuleWatch rule_watch{};
   FlappingWatch flapping_watch{};
   BackupWatch backup_watch{config, store, threads};

@@ -6,7 +6,9 @@
 #include "broker/records/record_mirror.hpp"
 #include "broker/services/campaigns/campaign_store.hpp"
 #include "broker/services/campaigns/rollout_request.hpp"
-#include "broker/services/firmware/firmware_files.hpp"
+#include "broker/services/firmware/firmware_copies.hpp"
+#include "broker/services/firmware/firmware_key.hpp"
+#include "broker/services/firmware/second_copy.hpp"
 #include "broker/services/set/service_set.hpp"
 
 namespace naru::broker {
@@ -23,7 +25,7 @@ FirmwareFile with_first_time(FirmwareFile file, const FirmwareFile& earlier) {
 }
 
 Served<RecordDecision> decide_upload(const RecordMirror* mirror, const FirmwareFile& file,
-                                     const RecordSet::Entry& entry) {
+                                     bool keeps_key, const RecordSet::Entry& entry) {
   const std::optional<FirmwareFile> known = firmware_in(entry);
   if (known && known->sha256 != file.sha256) {
     return std::unexpected{
@@ -31,6 +33,7 @@ Served<RecordDecision> decide_upload(const RecordMirror* mirror, const FirmwareF
                         " was added with other bytes, and a version never changes; choose "
                         "another version")};
   }
+  if (known && !known->key.empty() && keeps_key) return RecordDecision::keep();
   if (!known && firmware_files_in(*mirror->records()).size() >= firmware_versions_max)
     return std::unexpected{refuse(409, "the catalogue has had 2,000 versions, which is its limit")};
   return RecordDecision::put(encode_firmware(known ? with_first_time(file, *known) : file));
@@ -80,12 +83,13 @@ std::optional<ChangedFirmware> RecordFirmware::from_response(const HttpResponse&
 
 awaitable<Served<ChangedFirmware>> RecordFirmware::serve(Call call, Request file) {
   FirmwareFiles* const files = call.services->firmware;
+  const bool keeps_key = files != nullptr && files->copies != nullptr;
   RecordChange change{firmware_kind, firmware_record_name(file),
-                      decide_at_once(std::bind_front(decide_upload, call.mirror, file))};
+                      decide_at_once(std::bind_front(decide_upload, call.mirror, file, keeps_key))};
   Served<ChangedRecord> record = co_await change_record(std::move(call), std::move(change));
   if (!record) co_return std::unexpected{std::move(record.error())};
   const FirmwareFile earlier = firmware_in(record->before).value_or(FirmwareFile{});
-  if (!earlier.key.empty() && earlier.key != file.key && files != nullptr)
+  if (!earlier.key.empty() && earlier.key != file.key && files != nullptr && !keeps_key)
     co_await files->erase(earlier.key);
   Reply changed = describe_file_change(with_first_time(std::move(file), earlier), *record);
   changed.is_new = earlier.key.empty();
@@ -94,16 +98,27 @@ awaitable<Served<ChangedFirmware>> RecordFirmware::serve(Call call, Request file
 
 awaitable<Served<ChangedFirmware>> add_firmware(Call call, FirmwareFile file) {
   FirmwareFiles* const files = call.services->firmware;
+  file.key = new_firmware_key(file);
+  std::shared_ptr<const Bytes> mark;
+  if (files->copies != nullptr) {
+    Served<void> admitted = admit_upload(call);
+    if (!admitted) co_return std::unexpected{std::move(admitted.error())};
+    mark = files->copies->mark_uploading(file.key);
+  }
   Result<FirmwareFile> stored = co_await files->receive(std::move(file), call.request.upload);
   if (!stored) co_return std::unexpected{refuse(stored.error())};
   stored->created_at = call.control->wall();
   // The bytes are stored, so they get their record even if the client has gone.
-  call.request.abandoned = [] { return false; };
+  Call recording = call;
+  recording.request.abandoned = [] { return false; };
   Bytes key{RecordSet::key};
   Served<ChangedFirmware> changed =
-      co_await call_owner<RecordFirmware>(call, std::move(key), *stored);
+      co_await call_owner<RecordFirmware>(std::move(recording), std::move(key), *stored);
   // After a failure with status 5xx, the record may exist.
   if (!changed && changed.error().status < 500) co_await files->erase(stored->key);
+  if (!changed || files->copies == nullptr) co_return changed;
+  Served<void> copied = co_await await_second_copy(std::move(call), std::move(*stored));
+  if (!copied) co_return std::unexpected{std::move(copied.error())};
   co_return changed;
 }
 

@@ -1,7 +1,8 @@
 // broker/services/firmware/catalogue_changes.hpp
 //
 // Adds and removes the files of the catalogue. The node that is asked stores a file's bytes. The
-// leader of the record set then writes the record, and deletes the bytes that no record names.
+// leader of the record set then writes the record, and deletes the bytes that no record names. In a
+// cluster without a bucket, the FirmwareCopies of each node then follows the record.
 //
 // Coroutines on shard 0.
 #pragma once
@@ -23,7 +24,8 @@ struct ChangedFirmware {
 };
 
 // Records a file whose bytes are stored. The same bytes replace the earlier ones, which repairs a
-// file that a restore has left missing.
+// file that a restore has left missing. If the nodes keep copies, a listed version keeps its key
+// instead, so that its copies stay valid.
 struct RecordFirmware {
   using Request = FirmwareFile;
   using Reply = ChangedFirmware;

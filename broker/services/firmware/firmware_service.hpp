@@ -1,6 +1,7 @@
 // broker/services/firmware/firmware_service.hpp
 //
-// FirmwareService builds the store of firmware files and the server of their downloads.
+// FirmwareService builds the store of firmware files, the server of their downloads, and in a
+// cluster without a bucket the FirmwareCopies.
 //
 // Owned by Services. Called on the main thread, except where a function says otherwise.
 #pragma once
@@ -8,7 +9,7 @@
 #include "broker/calls/call.hpp"
 #include "broker/config/config.hpp"
 #include "broker/firmware/download_server.hpp"
-#include "broker/services/firmware/firmware_files.hpp"
+#include "broker/services/firmware/firmware_copies.hpp"
 #include "broker/shard/loop/shards.hpp"
 
 namespace naru::broker {
@@ -17,23 +18,22 @@ class FirmwareService {
  public:
   // `first` is shard 0. Returns null without firmware_url.
   static Result<std::unique_ptr<FirmwareService>> open(const Config& config, Shard& first,
-                                                       Control& control, RecordMirror& mirror);
-  FirmwareService(const std::shared_ptr<FirmwareStore>& store, DownloadServer::Finder find)
-      : store_(store), files_(store), downloads_(store, std::move(find)) {}
+                                                       FirmwareCopies::Host host);
+  // `replicated` is the store again if the nodes copy its files, and otherwise null.
+  FirmwareService(const std::shared_ptr<FirmwareStore>& store,
+                  const std::shared_ptr<DirectoryStore>& replicated, Shard& first,
+                  FirmwareCopies::Host host);
 
   FirmwareFiles& files() { return files_; }
-  Result<void> start(std::vector<PublicSocket> sockets) {
-    return downloads_.start(std::move(sockets));
-  }
-  // Ends the downloads, and makes uploads fail. Called on shard 0.
-  void stop() {
-    store_->cancel();
-    downloads_.stop();
-  }
+  Result<void> start(std::vector<PublicSocket> sockets);
+  // Ends the downloads and the copying, and makes uploads fail. Called on shard 0.
+  void stop();
 
  private:
+  Shard& first_;
   const std::shared_ptr<FirmwareStore> store_;
   FirmwareFiles files_;
+  const std::unique_ptr<FirmwareCopies> copies_;  // Null on a single node, and with a bucket.
   DownloadServer downloads_;
 };
 
