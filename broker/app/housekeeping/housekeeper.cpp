@@ -64,6 +64,7 @@ void Housekeeper::start() {
   clock_shards_ = {[this](const ClockKeeper::Work& work) { post_to_all(shards_, work); },
                    [this](const ClockKeeper::Work& work) { shards_[0]->post(work); }};
   signals_.has_new_lead = membership_.cluster != nullptr;
+  wall_lead_ = wall_lead();
   clock_.watch_leads([this] {
     const std::lock_guard lock{mutex_};
     signals_.has_new_lead = true;
@@ -234,12 +235,15 @@ void Housekeeper::store_clock_trust(std::uint64_t round) {
 }
 
 // A step shows against the monotonic clock. Store time also leaps, when downtime is counted.
+Duration Housekeeper::wall_lead() const {
+  const Clock& system = clock_.system();
+  return Millis{static_cast<std::int64_t>(system.wall())} - system.now().since_start;
+}
+
 void Housekeeper::store_clock(std::uint64_t round) {
   constexpr Seconds step_min{1};
-  const Clock& system = clock_.system();
-  const Duration lead = Millis{static_cast<std::int64_t>(system.wall())} - system.now().since_start;
-  const Duration step = lead - wall_lead_.value_or(lead);
-  wall_lead_ = lead;
+  const Duration step = wall_lead() - wall_lead_;
+  wall_lead_ += step;
   store_.clock_keeper.store_clock(read_clocks(round), clock_shards_);
   if (std::chrono::abs(step) > step_min)
     log(Severity::notice, "clock_set", {{"by_s", std::chrono::round<Seconds>(step).count()}});

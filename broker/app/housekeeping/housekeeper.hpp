@@ -61,6 +61,7 @@ class Housekeeper {
   void do_round(std::uint64_t round);
   void trim_journal(std::uint64_t round, bool is_short);
   ClockKeeper::Round read_clocks(std::uint64_t round) const;
+  Duration wall_lead() const;  // Of the wall clock over the monotonic one.
   void store_clock(std::uint64_t round);
   void watch_clock(std::uint64_t round);
   void store_clock_trust(std::uint64_t round);
@@ -82,7 +83,7 @@ class Housekeeper {
   RateLimit flush_lines_{Seconds{600}};
   ClockKeeper::Shards clock_shards_;
   bool is_clock_off_ = false;          // As last logged.
-  std::optional<Duration> wall_lead_;  // Of the wall clock over the monotonic one, a round ago.
+  Duration wall_lead_{};  // As of the last round.
   std::mutex mutex_;
   std::condition_variable stop_signal_;
   struct {

@@ -241,6 +241,8 @@ def test_a_node_does_not_log_its_downtime_as_a_step_of_the_clock(found):
     nodes = found(ReplicatedCluster()).nodes
     absent = nodes[0]
     SteppedClock(absent)  # Without NTP, it learns its downtime from the others.
+    await_settled(nodes)
+    let_pass(2)  # It has stored how its store time relates to theirs.
     absent.terminate()
     let_pass(3)
     absent.start()
