@@ -150,6 +150,8 @@ if(NARU_FUZZ)
   target_link_libraries(erasure_fuzz PRIVATE broker_fleet_erasure)
   target_link_libraries(saved_file_fuzz PRIVATE broker_fleet_device)
   target_link_libraries(clock_files_fuzz PRIVATE broker_app_store broker_bridge)
+  target_sources(description_fuzz PRIVATE ../tools/naru/description/description.cpp)
+  target_link_libraries(description_fuzz PRIVATE broker_text_json)
   target_sources(mosquitto_db_fuzz PRIVATE ../tools/naru/import/mosquitto_db.cpp)
 else()
   # CI compiles the targets without libFuzzer, so that a changed interface cannot break them unseen.

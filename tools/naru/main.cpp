@@ -16,6 +16,7 @@
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/global_options.hpp"
 #include "tools/naru/cli/output.hpp"
+#include "tools/naru/description/description_commands.hpp"
 
 namespace naru::tools {
 namespace {
@@ -98,7 +99,8 @@ void add_commands(CLI::App& app, Invocation& invocation) {
                             add_subscriptions_command, add_retained_command});
   add_task("Define data flows, alerts and access",
            {add_stream_command, add_rule_command, add_sinks_command, add_definition_commands,
-            add_token_command, add_bans_command, add_ca_command, add_passwd_command});
+            add_token_command, add_bans_command, add_ca_command, add_passwd_command,
+            add_description_commands});
   add_task("Operate a broker",
            {add_status_command, add_health_command, add_metrics_command, add_config_command,
             add_store_command, add_import_command, add_context_command});

@@ -28,6 +28,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::access_schem
   {"User", "An MQTT user", R"(
     name!str The user name
     scram:bool True if it can also log in with SCRAM-SHA-256
+    password_hash:str With `with_hash`: the hash as in a password file
     version:int With `with_version`: the value for `if_version`
     problem:str Why it does not work on this node
     missing:[int])"},

@@ -12,6 +12,7 @@
 #include "broker/auth/password_hash.hpp"
 #include "broker/calls/control.hpp"
 #include "broker/config/alert_catalog.hpp"
+#include "broker/config/definition_kinds.hpp"
 #include "broker/config/definitions.hpp"
 #include "broker/config/rule_schema.hpp"
 #include "broker/mqtt/topics.hpp"
@@ -26,22 +27,6 @@ namespace {
 
 constexpr std::size_t definition_name_bytes = 256, definition_bytes = std::size_t{16} * 1024;
 constexpr std::size_t rule_body_bytes = std::size_t{384} * 1024;  // With an encoded schema.
-
-struct DefinitionKind {
-  const char* collection;  // In the path.
-  BytesView kind, noun;
-};
-constexpr auto definition_kinds = std::to_array<DefinitionKind>({
-    {"users", storage::user_kind, "user"},
-    {"acl", storage::acl_kind, "ACL entry"},
-    {"streams", storage::stream_kind, "stream"},
-    {"rules", storage::rule_kind, "rule"},
-    {"sinks", storage::sink_definition_kind, "sink"},
-    {"alerts", storage::alert_kind, "alert"},
-    {"trips", storage::trip_kind, "trip"},
-    {"zones", storage::zone_kind, "zone"},
-    {"mappings", storage::mapping_kind, "mapping"},
-});
 
 const DefinitionKind& kind_in(const HttpRequest& request) {
   return *std::ranges::find(definition_kinds, request.path[1], &DefinitionKind::collection);
@@ -130,6 +115,7 @@ awaitable<Served<RecordDecision>> decide_definition(const Call* call, Definition
   const Result<void> checked = co_await call->control->check_definition(
       kind_in(call->request).kind, call->request.path[2], change->stored);
   if (!checked) co_return std::unexpected{refuse(checked.error())};
+  // The version is compared last, so that `naru apply` can have a definition only checked.
   if (change->if_version.value_or(version) != version) {
     const Json conflict{{"error", "nothing was saved, because someone has changed this definition"},
                         {"version", version}};
@@ -164,10 +150,16 @@ Answer change_definition(Call call, Bytes json, CompleteDefinition complete) {
 // GET /v1/users, GET /v1/acl, GET /v1/mappings
 Answer list_definitions(Call call) {
   const DefinitionKind& kind = kind_in(call.request);
-  const auto to_json = [control = call.control, &kind](const RecordSet::Entry& entry) {
-    return stored_definition_json(*control, kind.kind, entry);
+  const auto with_hash = flag_parameter(call.request.query, "with_hash");
+  if (!with_hash) co_return refuse(with_hash.error());
+  const auto to_json = [control = call.control, &kind,
+                        with_hash = *with_hash](const RecordSet::Entry& entry) {
+    Json json = stored_definition_json(*control, kind.kind, entry);
+    if (with_hash) json.update(parse_json(entry.value).value_or(Json::object()));
+    return json;
   };
-  return answer_with_page(std::move(call), Bytes{kind.kind}, kind.collection, to_json);
+  Answer listing = answer_with_page(std::move(call), Bytes{kind.kind}, kind.collection, to_json);
+  co_return co_await std::move(listing);
 }
 
 Answer get_definition(Call call) {

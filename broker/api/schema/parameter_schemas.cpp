@@ -48,6 +48,7 @@ constexpr auto parameter_rows = std::to_array<ParameterSchema>({
   {"from", "str", "The start of the range, in Unix milliseconds or ISO 8601"},
   {"group", "str", "Only commands of this group"},
   {"if_version", "int", "Change it only if it has this version; 0 if it must not exist"},
+  {"with_hash", "bool", "Add each user's `password_hash`"},
   {"with_version", "bool", "Add the `version` that `if_version` takes"},
   {"keep_commands", "bool", "Keep the token's open commands, campaigns and rollouts in force"},
   {"key", "str", "Only records with this key"},

@@ -22,7 +22,7 @@ ARGUMENTS = {
     "cluster retire": "1", "pub": "-t a -m b", "sub": "-t a", "rule test": "-c x -t a -m b",
     "store backup": "/none/x", "cluster backup": "/none/x", "zone set": "x --file zone.json",
     "sinks rewind": "x --to=-1h", "bans add": "user x", "bans remove": "user x",
-    "firmware rollout": "x x --match x",
+    "firmware rollout": "x x --match x", "apply": "-f streams.json", "diff": "-f streams.json",
 }
 
 
@@ -62,6 +62,7 @@ def complete_command(command, text, port):
 def test_each_command_obeys_or_refuses_each_global_option(helps, api, closed_port, tmp_path, part):
     (tmp_path / "tags.csv").write_text("device,plate\ncar,1\n")
     (tmp_path / "zone.json").write_text('{"type": "Polygon", "coordinates": []}')
+    (tmp_path / "streams.json").write_text('{"streams": {}}')
     (tmp_path / "x").write_text("x")
     environment = {"PATH": os.environ["PATH"], "HOME": tmp_path, "NARU_SOCKET": tmp_path / "none"}
 

@@ -19,7 +19,8 @@ READERS = []
 NOT_READING = {
     "": "naru",
     "naru": "acl bench ca campaign cluster cmd config demo devices drain drill fleet import passwd "
-    "pub retained rule store stream token user alert trip zone mapping context bans firmware",
+    "pub retained rule store stream token user alert trip zone mapping context bans firmware "
+    "apply",
     "naru acl": "delete set",
     "naru alert": "ack delete set",
     "naru bans": "add remove",
@@ -341,6 +342,16 @@ def definitions(read, model):
     assert read.column("user list") == sorted(defined["users"])
     assert read.column("acl list") == sorted(defined["acl"])
     assert read.column("ca template list") == sorted(defined["ca/templates"])
+
+
+@reader
+def description(read, model):
+    exported = read.json("export")
+    for kind in ("users", "acl", "streams", "rules", "sinks", "alerts", "zones", "mappings"):
+        assert exported[kind].keys() >= model.definitions[kind].keys()
+    file = read.node.directory / "description.json"
+    file.write_text(read.text("export"))
+    assert read.text("diff", "-f", file, "--prune") == ""
 
 
 @reader
