@@ -174,7 +174,8 @@ def test_an_export_is_laid_out_for_people_and_spares_other_files(node, fleet):
     (fleet / "zones.json").unlink()
     naru(node, "export", fleet)
     assert (fleet / "rules.json").read_text() == (
-        '{\n  "rules": {\n    "r": {\n      "from": ["a", "b"],\n      "to": "filed"\n    }\n  }\n}\n'
+        '{\n  "rules": {\n    "r": {\n'
+        '      "from": ["a", "b"],\n      "to": "filed"\n    }\n  }\n}\n'
     )
 
 

@@ -64,7 +64,6 @@ Result<void> add_deletions(ControlClient& broker, const ChangePlan& deletions, C
 }
 
 std::optional<RecordLoss> find_record_loss(ControlClient& broker, const PlannedChange& change) {
-  if (change.action == ApplyAction::unchanged) return std::nullopt;
   if (change.id.is(storage::stream_kind))
     return loss_of_stream_change(broker, change.id.name, change.after);
   if (change.id.is(storage::sink_definition_kind))
@@ -96,6 +95,9 @@ Result<CheckedPlan> make_checked_plan(ControlClient& broker, const ApplyOptions&
     return Error{Errc::invalid,
                  count_text(Json(faults->size()), "error") + "; nothing was changed"};
   for (const PlannedChange& change : plan.changes) {
+    const bool is_new =
+        change.action == ApplyAction::created && !present->others.contains(change.id);
+    if (is_new || change.action == ApplyAction::unchanged) continue;
     if (auto loss = find_record_loss(broker, change))
       plan.losses.emplace(change.id, std::move(*loss));
   }
