@@ -82,8 +82,8 @@ class Housekeeper {
   JournalKeeper journal_;
   RateLimit flush_lines_{Seconds{600}};
   ClockKeeper::Shards clock_shards_;
-  bool is_clock_off_ = false;          // As last logged.
-  Duration wall_lead_{};  // As of the last round.
+  bool is_clock_off_ = false;  // As last logged.
+  Duration wall_lead_{};       // As of the last round.
   std::mutex mutex_;
   std::condition_variable stop_signal_;
   struct {
