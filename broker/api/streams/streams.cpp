@@ -20,6 +20,7 @@
 #include "broker/session/leader/lane_streams.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/sink/sink_feed.hpp"
+#include "storage/tables/definitions_row.hpp"
 
 namespace naru::broker {
 
@@ -370,8 +371,11 @@ Json merge_streams(const std::vector<Json>& parts, const Query&) {
 // Records of a stream that is not defined would never expire.
 Answer clear_deleted_stream(Call call, HttpResponse deleted) {
   if (deleted.status != 200) co_return deleted;
-  Answer clearing = clear_stream(std::move(call));
-  const HttpResponse cleared = co_await std::move(clearing);
+  // The configuration file can have the same stream, which then keeps its records.
+  const Result<void> is_free =
+      co_await call.control->check_definition(storage::stream_kind, call.request.path[2], "{}");
+  if (!is_free && is_free.error().code == Errc::busy) co_return deleted;
+  const HttpResponse cleared = co_await clear_stream(std::move(call));
   const bool is_whole =
       cleared.status == 200 && !parse_json(cleared.body).value_or(Json{}).contains("missing");
   if (is_whole || cleared.status == 404) co_return deleted;

@@ -353,6 +353,8 @@ def test_the_configuration_file_keeps_its_definitions_and_records(node, fleet, j
     assert done.stdout == "stream/new created\n" and "stream/moved is not pruned" in done.stderr
     assert len(node.records("moved")) == 1
     assert {each["name"] for each in node.get("/v1/rules")["rules"]} == {"filed", "moved"}
+    assert node.api("DELETE", "/v1/streams/moved")[0] == 200
+    assert len(node.records("moved")) == 1
 
 
 def test_a_concurrent_change_is_not_overwritten(node, fleet):

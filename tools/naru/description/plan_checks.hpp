@@ -17,8 +17,8 @@ namespace naru::tools {
 Result<std::vector<std::string>> find_plan_faults(ControlClient& broker, const ChangePlan& plan,
                                                   const BrokerDefinitions& present);
 
-// Returns true if the configuration file also has a stream of this name. Deleting the definition
-// would then delete the records of the file's stream.
+// Returns true if the configuration file also has a stream of this name. Pruning leaves such a
+// stream alone, because it stays in force and keeps its records.
 Result<bool> is_stream_of_file(ControlClient& broker, const DefinitionId& id);
 
 }  // namespace naru::tools
