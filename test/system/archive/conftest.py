@@ -16,6 +16,24 @@ from narud_server import ROOT
 
 ARCHITECTURE = os.environ.get("NARU_ARCHIVE_ARCH", NATIVE)
 
+# Arguments: a directory for the changes, the root to copy, the script, and files for /work.
+IN_OVERLAY = """
+work=$1 lower=$2 script=$3; shift 3
+mount -t tmpfs none "$work"; mkdir "$work/upper" "$work/work" "$work/root"
+mount -t overlay none -o "lowerdir=$lower,upperdir=$work/upper,workdir=$work/work" "$work/root"
+mount -t proc none "$work/root/proc"; mount --rbind /dev "$work/root/dev"
+ip link set lo up
+mkdir "$work/root/naru-test"; cp "$script" "$@" "$work/root/naru-test/"
+exec env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
+  "$(command -v chroot)" "$work/root" bash "/naru-test/${script##*/}"
+"""
+
+
+@pytest.fixture
+def in_overlay():
+    """Returns the words that run IN_OVERLAY, which needs its own mount and network namespaces."""
+    return lambda *arguments: ["sh", "-ec", IN_OVERLAY, "sh", *arguments]
+
 
 @pytest.fixture(scope="session")
 def dist(tmp_path_factory):
