@@ -11,6 +11,7 @@
 #include "cluster/net/join_client.hpp"
 #include "cluster/net/who_is_at.hpp"
 #include "cluster/wire/seal_keys.hpp"
+#include "tools/naru/cli/output.hpp"
 
 namespace naru::tools {
 namespace {
@@ -84,10 +85,10 @@ Result<void> check_may_join(const LocalNode& node, const NodeState& state,
   const broker::ClusterConfig& section = node.config().cluster;
   if (node.has_cluster_section() && !has_key_of(section, token)) {
     return Error{Errc::refused,
-                 std::format("{}this node belongs to another cluster, named {}. To join this one, "
-                             "stop narud, remove that section, move the data directory aside, and "
-                             "start narud",
-                             place_text(section.places, "cluster"), section.name)};
+                 std::format("{}this node belongs to another cluster, which has another key. To "
+                             "join the token's cluster, stop narud, delete the lines of this "
+                             "cluster section, move the data directory aside, and start narud",
+                             place_text(section.places, "cluster"))};
   }
   if (state.kind == NodeState::Kind::alone && member_cell(state.store, "has_data") == "true") {
     return Error{Errc::refused,
@@ -120,6 +121,12 @@ Result<broker::SetupPlan> plan_join(const LocalNode& node, const broker::JoinTok
                                "member if this node replaces it",
                                member.address, member.name)};
     }
+    if (!member.is_reachable && member.name != section->node_name) {
+      print_error(std::format(
+          "the member at {} is unreachable, so the copies stay incomplete; start it, or remove it "
+          "with `naru nodes --forget` if it is lost",
+          member.address));
+    }
     if (!std::ranges::contains(section->seeds, address)) section->seeds.push_back(address);
   }
   if (source == ConfigSource::own)
@@ -138,7 +145,13 @@ Result<void> join_cluster(LocalNode& node, const broker::JoinToken& token,
   if (!state) return state.error();
   if (auto allowed = check_may_join(node, *state, token); !allowed) return allowed;
   Result<broker::SetupPlan> plan = broker::SetupPlan{};
-  if (!node.has_cluster_section()) plan = plan_join(node, token, choices, source);
+  if (node.has_cluster_section()) {
+    print_error(
+        "this node has its cluster section already, so no file is copied; `naru status` names the "
+        "files that differ between the nodes");
+  } else {
+    plan = plan_join(node, token, choices, source);
+  }
   if (!plan) return plan.error();
   return enter_cluster(node, *state, *plan, Entry::join);
 }
