@@ -41,6 +41,9 @@ Bytes JoinServer::make_reply(const cluster::JoinRequest& request,
   }
   Result<JoinOffer> offer = read_join_offer(config_file_);
   if (!offer) return refuse_join(request, "the node cannot read its files: " + offer.error().text);
+  // The old key can make a token, and must not fetch the new one.
+  if (offer->keys.size() > 1)
+    return refuse_join(request, "the cluster key is being rotated; finish that first");
   for (const MemberFacts& member : membership_.members()) {
     offer->members.push_back({member.details.name, member.address, member.is_reachable()});
     if (member.state == "self")

@@ -205,6 +205,14 @@ def test_a_replaced_token_is_refused_by_every_member(founded, machines):
     assert "join_served" in first.log()
 
 
+def test_a_token_of_the_old_key_does_not_fetch_the_new_key(founded):
+    first, second, token = founded
+    with (first.etc / "cluster.key").open("a") as keys:
+        keys.write(os.urandom(32).hex() + "\n")
+    naru(first, "config", "reload")
+    assert "being rotated" in refusal(second, "join", token)
+
+
 def test_interrupted_and_finished_commands_can_be_repeated(machines):
     def interrupt(machine, *words):
         with machine.begin(*words) as process:
@@ -277,3 +285,19 @@ def test_a_member_of_another_cluster_and_format_5_are_refused(founded, machines)
     assert "format version 6" in refusal(third.start(), "create")
     assert third.api("POST", "/v1/cluster/join-token")[0] == 409
     assert "does not take --url" in run_naru(third, "--url", "http://x", "cluster", "token").stderr
+
+
+def test_a_join_names_an_unreachable_member_and_a_repeated_one_copies_nothing(machines, stack):
+    fourth = stack.enter_context(contextlib.closing(Machine(4))).start()
+    first, second, lost = (machine.start() for machine in machines)
+    token = first.create()
+    for machine in second, lost:
+        machine.run("join", token)
+    assert "no file is copied" in second.run("join", token).stderr
+    lost.kill9()
+    wait_until(lambda: sum(each["linked"] for each in first.get("/v1/nodes")["nodes"]) == 1, 30)
+    with fourth.begin("join", token) as joining:
+        try:
+            assert f"{lost.address} is unreachable" in joining.stderr.readline()
+        finally:
+            joining.kill()
