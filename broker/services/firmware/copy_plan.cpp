@@ -46,7 +46,7 @@ std::vector<Bytes> obsolete_keys(const CopyFacts& facts) {
   std::set<Bytes, std::less<>> stems;
   std::set<Bytes> kept = facts.uploading;
   for (const FirmwareFile& file : facts.catalogue) {
-    stems.insert(key_stem(file));
+    if (file.key.empty() || has_copy_of(facts.own, file)) stems.insert(key_stem(file));
     kept.insert(file.key);
   }
   std::vector<Bytes> obsolete;

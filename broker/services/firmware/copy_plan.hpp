@@ -31,8 +31,8 @@ struct WantedCopy {
 // Returns the files that this node lacks and another has. The newest is first, because its upload
 // may be waiting for this copy.
 std::vector<WantedCopy> wanted_copies(const CopyFacts& facts);
-// Returns this node's files whose version is deleted, or is listed with another key. A file of an
-// unknown version stays, so an empty or restored catalogue deletes nothing that it does not know.
+// Returns this node's files whose version is deleted, or is here under its listed key too. A file
+// of an unknown version stays, so an empty or restored catalogue deletes no last copy.
 std::vector<Bytes> obsolete_keys(const CopyFacts& facts);
 CopyHealth judge_copies(const CopyFacts& facts);
 
