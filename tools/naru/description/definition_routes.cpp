@@ -113,9 +113,14 @@ Result<BrokerDefinitions> read_broker_definitions(ControlClient& broker) {
 
 Result<void> check_in_broker(ControlClient& broker, const DefinitionId& id, const Json& options) {
   // No definition has this version, and the broker compares versions after its other checks.
-  const auto answer =
-      put_if_version(broker, id, options, std::numeric_limits<std::uint64_t>::max());
-  if (answer || answer.error().text.starts_with("nothing was saved")) return {};
+  // Release 0.5.0 ignores the version of a template, so that gets a body which no release saves.
+  const bool is_template = id.is(broker::template_kind);
+  const auto answer = put_if_version(broker, id, is_template ? Json::array() : options,
+                                     std::numeric_limits<std::uint64_t>::max());
+  if (answer) return Error{Errc::refused, "the broker saved it at the check; upgrade all nodes"};
+  if (answer.error().text.starts_with("nothing was saved") ||
+      (is_template && answer.error().code == Errc::invalid))
+    return {};
   return answer.error();
 }
 
