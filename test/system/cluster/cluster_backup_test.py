@@ -106,6 +106,7 @@ def test_a_restore_warns_if_the_service_uses_other_data(own_broker, tmp_path, ta
     naru(own_broker, "store", "backup", tmp_path / "backup")
     (tmp_path / "etc/naru").mkdir(parents=True)
     (tmp_path / "etc/naru/naru.conf").write_text(f"persistence_location {tmp_path}/ssd\n")
+    shutil.copy("/etc/ld.so.cache", tmp_path / "etc")  # It finds the compiler's own runtime.
     done = subprocess.run(
         ["unshare", "-m", "sh", "-c", f'mount --bind {tmp_path}/etc /etc && exec "$@"', "sh",
          naru_binary(), "store", "restore", tmp_path / "backup", "--data", tmp_path / target],

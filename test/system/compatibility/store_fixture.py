@@ -278,7 +278,8 @@ def make_cluster_nodes(host):
         key.write_text("0123456789abcdef" * 4 + "\n")
         key.chmod(0o600)
         node.sections = (f"cluster fixture\ncluster_address {address}\n"
-                         f"cluster_members {' '.join(addresses)}\ncluster_key_file {key}\n")
+                         f"cluster_members {' '.join(addresses)}\ncluster_key_file {key}\n"
+                         "cluster_replicas 1\n")
     return nodes
 
 
