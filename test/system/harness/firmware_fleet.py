@@ -2,6 +2,7 @@
 
 import hashlib
 import json
+import ssl
 import urllib.error
 import urllib.request
 
@@ -62,7 +63,11 @@ def has_command(broker, car):
     return broker.api("GET", f"/v1/devices/{car.name}/commands/campaign-r")[0] == 200
 
 
-def fetch(url, method="GET", context=None, **headers):
+# urllib would otherwise load the system's certificates for each of thousands of downloads.
+SYSTEM_TLS = ssl.create_default_context()
+
+
+def fetch(url, method="GET", context=SYSTEM_TLS, **headers):
     """Returns the status, the headers and the body. It follows redirects."""
     opener = urllib.request.build_opener(
         urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context)
