@@ -125,6 +125,11 @@ void World::pass_time(WallMillis limit) {
   }
   is_round_ = has_skipped_ || now_ >= next_round_;
   if (is_round_) next_round_ = now_ + Seconds{1};
+  // A node retries its refused writes at each sweep, and a long step has a sweep in it. So a single
+  // node can stay busy for as long as its disk is full, which can be hours.
+  if (!is_cluster() && now_ - busy_since_ >= busy_outage_max) {
+    std::ranges::for_each(servers_, &Server::make_room);
+  }
   if (!ends_outages()) return;
   trace(busy, " is still busy");
   std::ranges::for_each(servers_, &Server::end_faults);
