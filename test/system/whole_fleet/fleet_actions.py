@@ -183,14 +183,15 @@ def await_open_trips(fleet, names):
 
 
 def drive_out_of_depot(fleet, car, status):
+    """The reports state their times, so each step stays below the 200 m that make it a jump."""
     set_tags(fleet, car, status=status)
     route = [
         {"ignition": speed != 0, "speed": speed, "lat": lat, "lon": 127}
-        for speed, lat in ((90, 37.999), (90, 38.001), (0, 38.002))
+        for speed, lat in ((90, 37.9992), (90, 38.0008), (0, 38.002))
     ]
     parked = {**route[0], "ignition": False, "speed": 0}  # A trip starts where the car stood.
-    for values in (parked, *route):
-        fleet.report(car, values)
+    for values in (parked, parked, *route):  # The second report confirms the jump to the depot.
+        fleet.report(car, values, is_fix_dated=True)
         await_open_trips(fleet, [car.name] if values["ignition"] else [])
     car.trips.append(route)
 

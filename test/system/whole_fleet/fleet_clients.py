@@ -160,10 +160,10 @@ class Car:
         self.link = link(site, name, f"{self.prefix}/commands/+", version)
         self.received = set()
 
-    def report(self, values, serial, age_s=0, ticks_per_second=1000):
+    def report(self, values, serial, age_s=0, ticks_per_second=1000, is_fix_dated=False):
         measured_at = (next_millisecond() - 1000 * age_s) * ticks_per_second // 1000
         payload = {**values, "serial": serial, "measured_at": measured_at}
-        if "lon" in values:
+        if "lon" in values and not is_fix_dated:
             del payload["measured_at"]  # By the car's own clock, such a jump would be no fix.
         self.link.publish(f"{self.prefix}/telemetry", json.dumps(payload))
 

@@ -179,8 +179,8 @@ def trips(read, model):
             line = read.get("devices/{}/track?from={}&to={}", name, *times)["geometry"]
             assert {lat for _, lat in line["coordinates"]} == {each["lat"] for each in route}
             distance = read.get("devices/{}/distance?from={}&to={}", name, *times)
-            # These undated reports come faster than a car drives, so the status can be `waiting`.
-            assert distance["status"] != "cut" and abs(distance["distance_m"] - metres) < 3
+            assert distance["status"] == "complete", distance
+            assert abs(distance["distance_m"] - metres) < 3, distance
             assert distance["distance_min_m"] <= metres <= distance["distance_max_m"]
     car = max(model.of_kind("car"), key=lambda each: len(each.trips))
     assert len(read.column("devices trips", car.name)) == len(car.trips)
