@@ -13,7 +13,7 @@ from http_api import run_naru
 from narud_server import naru_binary
 from scripted_http import Response, ScriptedServer
 
-pytestmark = pytest.mark.timeout(600)  # The first test also reads the help of every command.
+pytestmark = pytest.mark.timeout(400)  # The first test also reads the help of every command.
 PARTS = 4  # All commands together start naru about 1,000 times, which is too long for one test.
 # What a command needs beyond a word for each required argument.
 ARGUMENTS = {

@@ -9,14 +9,14 @@ from command_help import find_commands
 from narud_server import ROOT, narud_binary
 
 # cpack and lintian share the processors with the other workers.
-pytestmark = pytest.mark.timeout(1500)
+pytestmark = pytest.mark.timeout(900)
 
 
 @pytest.fixture(scope="module")
 def package(tmp_path_factory):
     """The .deb of the release build; that lintian finds nothing is part of making it."""
-    done = subprocess.run([ROOT / "deploy" / "deb" / "build.sh", "--lint",
-                           tmp_path_factory.mktemp("deb")], text=True, timeout=1200, check=False,
+    done = subprocess.run([ROOT / "deploy" / "deb" / "build.sh", "--lint", "--fast",
+                           tmp_path_factory.mktemp("deb")], text=True, timeout=600, check=False,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     assert done.returncode == 0, done.stdout
     return done.stdout.splitlines()[-1]

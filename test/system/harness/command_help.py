@@ -1,4 +1,5 @@
 """Reads the commands of narud and naru from their help."""
+import functools
 import re
 import subprocess
 
@@ -7,8 +8,12 @@ from narud_server import naru_binary, narud_binary
 
 def read_help(command):
     """Returns the help of a command such as "naru clients list", or "" if it has none."""
-    program, *words = command.split()
-    binary = narud_binary() if program == "narud" else naru_binary()
+    return _run_help(narud_binary() if command.split()[0] == "narud" else naru_binary(), command)
+
+
+@functools.cache  # Each start of a program takes 50 ms, and several tests read every help.
+def _run_help(binary, command):
+    words = command.split()[1:]
     done = subprocess.run([binary, *words, "--help"], stdin=subprocess.DEVNULL,
                           capture_output=True, text=True, timeout=60, check=False)
     # An unknown word can be taken for an argument; the help is then that of the parent command.
