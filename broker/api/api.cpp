@@ -4,7 +4,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/request_caller.hpp"
 #include "broker/api/change_scope.hpp"
 #include "broker/api/clients/client_routes.hpp"
 #include "broker/api/command_limit.hpp"
@@ -12,8 +11,10 @@
 #include "broker/api/json_body.hpp"
 #include "broker/api/own_ids.hpp"
 #include "broker/api/time_limit.hpp"
+#include "broker/calls/full_disk.hpp"
 #include "broker/net/http/query_warning.hpp"
 #include "broker/services/audit/audit_log.hpp"
+#include "broker/services/commands/request_caller.hpp"
 
 namespace naru::broker {
 
@@ -58,19 +59,6 @@ awaitable<void> warn_of_unknown_device(const Call* call, Bytes* warning) {
   if (found.status != 404) co_return;
   warning->append(warning->empty() ? "" : ", ")
       .append(R"(299 naru "no device with this id is known; check its spelling")");
-}
-
-// A repeat cannot succeed on a full disk. Even a deletion fails there once other files have used
-// the blocks that ext4 reserves for root, because the store's spare file then frees nothing.
-HttpResponse explain_full_disk(const Control& control, HttpResponse response) {
-  if (!response.is_uncommitted) return response;
-  const NodeFacts facts = control.facts();
-  if (facts.room.sessions) return response;
-  return refuse(503,
-                "the store rejected the write, or a change of leader left its outcome unknown; "
-                "this node's disk is " +
-                    std::to_string(facts.disk_percent) +
-                    " % full, so first delete other files until df shows available space");
 }
 
 // Returns a refusal, or rewrites the request for its route.

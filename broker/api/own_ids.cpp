@@ -4,8 +4,8 @@
 #include <algorithm>
 
 #include "broker/api/api.hpp"
-#include "broker/api/call/request_caller.hpp"
 #include "broker/api/command_limit.hpp"
+#include "broker/services/commands/request_caller.hpp"
 
 namespace naru::broker {
 

@@ -1,6 +1,5 @@
 #include "broker/calls/all_nodes.hpp"
 
-#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "broker/calls/call.hpp"
@@ -45,13 +44,6 @@ awaitable<HttpResponse> call_node(Control* control, std::uint16_t node, HttpRequ
   std::optional<HttpResponse> response = co_await std::move(passing);
   if (response) co_return std::move(*response);
   co_return refuse(503, member_label(control->members(), node) + failure);
-}
-
-awaitable<Json> get_from_node(Control* control, std::uint16_t node, Bytes target) {
-  auto calling = call_node(control, node, make_request("GET", std::move(target), {}, 5));
-  const HttpResponse response = co_await std::move(calling);
-  const Json body = parse_json(response.body).value_or(Json{});
-  co_return response.status == 200 && body.is_object() ? body : Json::object();
 }
 
 }  // namespace naru::broker

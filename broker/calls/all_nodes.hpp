@@ -38,7 +38,5 @@ awaitable<void> await_fresh_status(Control* control);
 // member's label followed by `failure`, which is a constant.
 awaitable<HttpResponse> call_node(Control* control, std::uint16_t node, HttpRequest request,
                                   const char* failure = " is unreachable; see naru nodes");
-// Returns the object that another node answers a GET with, or an empty one at any failure.
-awaitable<Json> get_from_node(Control* control, std::uint16_t node, Bytes target);
 
 }  // namespace naru::broker

@@ -45,11 +45,25 @@ struct Services::Parts {
     boost::asio::co_spawn(first.context(), std::move(work), boost::asio::detached);
   }
 
+  // Runs work() on shard 0, and gives its result to `done`. Any thread.
+  template <class Work, class Outcome>
+  void post(Work work, std::function<void(Outcome)> done) {
+    auto finish = [done = std::move(done)](const std::exception_ptr& failure, Outcome outcome) {
+      if (failure) outcome = std::unexpected{refuse(500, "internal error")};
+      done(std::move(outcome));
+    };
+    first.post([this, work = std::move(work), finish = std::move(finish)](ShardCore&) {
+      boost::asio::co_spawn(first.context(), work(), finish);
+    });
+  }
+
   const Config& config;
   const Shards& shards;
   Control& control;
   const Access access;
   Shard& first = *shards.front();
+  bool is_stopped = false;
+  Call call;  // For the work that no route has asked for. Abandoned once is_stopped is set.
   LimitedTokenFeed limited_tokens{control};
   RecordMirror mirror{control, identity_kind,
                       [this](const RecordMirror::Records& changes) { on_changes(changes); }};
@@ -89,10 +103,11 @@ Result<void> Services::open(const Config& config, const Shards& shards, Control&
   return {};
 }
 
-void Services::start(const Handler& api, bool has_api_listener) {
+void Services::start(bool has_api_listener) {
   Parts& parts = *parts_;
-  parts.published =
-      std::make_unique<PublishedCommands>(parts.control, api, parts.config.api_request_rate);
+  parts.call = {.control = &parts.control, .mirror = &parts.mirror, .services = &set_};
+  parts.call.request.abandoned = [&parts] { return parts.is_stopped; };
+  parts.published = std::make_unique<PublishedCommands>(parts.call, parts.config.api_request_rate);
   // A single node has the records itself, so no valid token is ever turned down.
   if (parts.config.cluster.name.empty())
     boost::asio::co_spawn(parts.first.context(), parts.mirror.refresh(), boost::asio::use_future)
@@ -108,11 +123,11 @@ Result<void> Services::serve_firmware(std::vector<PublicSocket> sockets) {
 
 void Services::stop() {
   if (!parts_) return;
+  parts_->is_stopped = true;
   parts_->mirror.stop();
   parts_->campaigns->stop();
   parts_->history.stop();
   if (parts_->provisioner) parts_->provisioner->stop();
-  if (parts_->published) parts_->published->stop();
   if (parts_->firmware) parts_->firmware->stop();
 }
 
@@ -151,6 +166,18 @@ void Services::send_command(Shard& shard, PublishedCommand command) {
   parts_->first.post([this, request, respond](ShardCore&) {
     boost::asio::co_spawn(parts_->first.context(), parts_->published->answer(request), respond);
   });
+}
+
+void Services::send_command(CommandSubmission submission,
+                            std::function<void(SubmittedCommand)> done) {
+  auto work = [this, submission = std::move(submission)] {
+    return submit_command(parts_->call, submission);
+  };
+  parts_->post(std::move(work), std::move(done));
+}
+
+void Services::read_join_token(std::function<void(JoinTokenId)> done) {
+  parts_->post([this] { return read_join_token_id(parts_->call); }, std::move(done));
 }
 
 }  // namespace naru::broker

@@ -13,8 +13,10 @@
 #include "broker/auth/gate.hpp"
 #include "broker/config/config.hpp"
 #include "broker/net/http/http_server.hpp"
+#include "broker/services/commands/submit_command.hpp"
 #include "broker/services/firmware/copy_health.hpp"
 #include "broker/services/set/service_set.hpp"
+#include "broker/services/tokens/join_token_id.hpp"
 #include "broker/session/leader/reconnect_tracker.hpp"
 #include "broker/shard/loop/shards.hpp"
 
@@ -40,8 +42,7 @@ class Services {
   // The value is read on shard 0. It is empty before open().
   const CopyHealth& firmware_health() const { return firmware_health_; }
 
-  // The command of an MQTT client goes through `api`, like any caller's, for its limits and audit.
-  void start(const Handler& api, bool has_api_listener);
+  void start(bool has_api_listener);
   Result<void> serve_firmware(std::vector<PublicSocket> sockets);
   // Both do nothing before open(). stop() is called on shard 0.
   void stop();
@@ -52,6 +53,9 @@ class Services {
   // Both post the answer to the shard. Any thread. REQUIRES: start() has returned.
   void provision(Shard& shard, ProvisioningRequest request);  // REQUIRES: there is a device CA.
   void send_command(Shard& shard, PublishedCommand command);
+  // Both call `done` on shard 0. Any thread. REQUIRES: start() has returned.
+  void send_command(CommandSubmission submission, std::function<void(SubmittedCommand)> done);
+  void read_join_token(std::function<void(JoinTokenId)> done);
 
  private:
   struct Parts;

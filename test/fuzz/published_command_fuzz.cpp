@@ -1,6 +1,6 @@
 // test/fuzz/published_command_fuzz.cpp
 //
-// Goal: a publish becomes only a request that its grant covers and that the API can read.
+// Goal: a publish becomes only a command that its grant covers and that the leader can read.
 // Method: the first line is the topic, and the rest is the payload.
 
 #include <cstddef>
@@ -22,10 +22,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   CommandGrants grants;
   grants.grants.push_back({"app", {"car"}, {"unlock"}, {"doors"}});
   published.grants = std::make_shared<const CommandGrants>(std::move(grants));
-  const Result<HttpRequest> request = request_of_publish(published);
-  if (!request) return 0;
+  const Result<CommandSubmission> submission = submission_of_publish(published);
+  if (!submission) return 0;
   NARU_CHECK(published.topic.starts_with("$commands/car/send"));
-  const Result<CommandRequest> command = parse_command(request->body);
+  const Result<CommandRequest> command = parse_command(submission->request.command);
   NARU_CHECK(command && command->name == "unlock" && !command->id.empty());
   NARU_CHECK(command->group.empty() || command->group == "doors");
   return 0;

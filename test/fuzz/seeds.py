@@ -285,7 +285,7 @@ SEEDS = {
     "published_command": (
         lambda: [b"$commands/car/send/unlock\nON",
                  b'$commands/car/send\n{"name":"unlock","id":"a","group":"doors","expires_s":9,'
-                 b'"guard":{"condition":"speed = 0","max_age_s":5}}'], "request_of_publish"),
+                 b'"guard":{"condition":"speed = 0","max_age_s":5}}'], "submission_of_publish"),
     "replication": (replication, "read_beat"),
     "rule": (rule, "iso_time"),
     "saved_file": (lambda: [*saved_file(), *tag_sheets()], "choose_notations"),

@@ -5,16 +5,24 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/cluster/cluster_routes.hpp"
-#include "broker/calls/all_nodes.hpp"
 #include "broker/calls/control.hpp"
 #include "broker/calls/lane_control.hpp"
 #include "broker/calls/member_facts.hpp"
+#include "broker/calls/peer_read.hpp"
 #include "broker/net/http/json_text.hpp"
 #include "cluster/lanes/directory.hpp"
 #include "cluster/lanes/replica_plan.hpp"
 
 namespace naru::broker {
 namespace {
+
+struct ReadWaitingMoves {
+  struct Reply {
+    std::uint64_t waiting = 0;
+    NARU_WIRE_FIELDS(Reply, waiting)
+  };
+  static HttpRequest to_request() { return make_request("GET", "/v1/lanes/moves"); }
+};
 
 // Returns an empty string if the member is ready.
 std::string obstacle_of(const MemberFacts& member) {
@@ -32,10 +40,8 @@ std::string obstacle_of(const MemberFacts& member) {
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
 awaitable<bool> is_resting(Control* control, MemberFacts member) {
   if (member.state == "self") co_return control->lanes()->moving().waiting == 0;
-  const HttpResponse response =
-      co_await call_node(control, member.number, make_request("GET", "/v1/lanes/moves"));
-  const auto json = response.status == 200 ? parse_json(response.body) : std::nullopt;
-  co_return json && json->is_object() && json->value("waiting", 1) == 0;
+  const auto moves = co_await read_member<ReadWaitingMoves>(control, member.number);
+  co_return moves.has_value() && moves->waiting == 0;
 }
 
 }  // namespace

@@ -7,7 +7,6 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/memory_check.hpp"
-#include "broker/api/call/request_caller.hpp"
 #include "broker/api/commands/command_routes.hpp"
 #include "broker/api/commands/rollout_routes.hpp"
 #include "broker/api/devices/unknown_names.hpp"
@@ -18,6 +17,7 @@
 #include "broker/services/campaigns/rollout_calls.hpp"
 #include "broker/services/commands/command_request.hpp"
 #include "broker/services/commands/queued_reason.hpp"
+#include "broker/services/commands/request_caller.hpp"
 #include "broker/services/devices/device_filter.hpp"
 #include "broker/services/set/service_set.hpp"
 #include "broker/session/leader/command_quota.hpp"
@@ -211,7 +211,7 @@ awaitable<std::optional<Bytes>> choose_campaign_id(const Call* call, const Campa
   const std::optional<Campaign> earlier = co_await read_campaign(call->control, request->id);
   if (!earlier) co_return std::nullopt;
   if (earlier->digest == campaign_digest(*request) &&
-      may_have_sent_earlier(call->request, earlier->sender))
+      may_have_sent_earlier(caller_of(call->request), earlier->sender))
     co_return request->id;
   // The longest id of a campaign leaves room for the suffix.
   co_return own_id(sender, request->id).value();

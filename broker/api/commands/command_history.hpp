@@ -7,9 +7,8 @@
 #pragma once
 
 #include "broker/calls/page_budget.hpp"
-#include "broker/fleet/device/state_condition.hpp"
 #include "broker/net/http/target.hpp"
-#include "broker/session/command/command_sender.hpp"
+#include "broker/services/commands/stored_command.hpp"
 #include "broker/session/command/ledger.hpp"
 
 namespace naru::broker {
@@ -25,11 +24,6 @@ struct HistoryQuery {
   Bytes name, group;  // Empty for any.
   WallMillis since = 0;
   PageBudget budget;
-};
-
-struct ListedCommand : CommandRow {
-  std::optional<CommandGuard> guard;
-  CommandSender sender;
 };
 
 struct HistoryPage {

@@ -4,10 +4,10 @@
 // node does the waiting, so a wait outlasts a change of the lane's leader.
 #include <nlohmann/json.hpp>
 
-#include "broker/api/call/request_caller.hpp"
 #include "broker/api/commands/command_routes.hpp"
 #include "broker/calls/lane_calls.hpp"
 #include "broker/services/commands/command_request.hpp"
+#include "broker/services/commands/request_caller.hpp"
 #include "broker/session/command/ledger.hpp"
 
 namespace naru::broker {

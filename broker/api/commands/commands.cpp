@@ -3,44 +3,24 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/list_pieces.hpp"
-#include "broker/api/call/request_caller.hpp"
 #include "broker/api/clients/client_routes.hpp"
 #include "broker/api/commands/command_history.hpp"
 #include "broker/api/commands/command_routes.hpp"
 #include "broker/calls/ask.hpp"
+#include "broker/calls/peer_call.hpp"
 #include "broker/services/commands/command_request.hpp"
-#include "broker/services/commands/published_commands.hpp"
-#include "broker/services/commands/queued_reason.hpp"
-#include "broker/session/leader/command_quota.hpp"
+#include "broker/services/commands/request_caller.hpp"
+#include "broker/services/commands/submit_command.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "broker/shard/shard_core.hpp"
-#include "broker/text/json/exact_json.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {
 
 namespace {
 
-struct GuardedCommand : ListedCommand {
-  QueuedReason reason;
-};
-using MaybeCommand = std::optional<GuardedCommand>;
-
-Json listed_command_json(const ListedCommand& command) {
-  Json json = command_json(command, command.sender);
-  if (command.guard) json["guard"]["condition"] = command.guard->condition;
-  if (command.guard && command.guard->max_age_s != 0)
-    json["guard"]["max_age_s"] = command.guard->max_age_s;
-  if (command.guard && command.guard->max_age_s == 0) json["guard"]["any_age"] = true;
-  if (command.guard && command.guard->waits) json["guard"]["wait"] = true;
-  if (command.guard && command.guard->for_s != 0) json["guard"]["for_s"] = command.guard->for_s;
-  return json;
-}
-
-HttpResponse reply_with(const GuardedCommand& command, unsigned status = 200) {
-  Json json = listed_command_json(command);
-  if (!command.reason.text.empty()) json["queued_reason"] = command.reason.text;
-  return reply(json, status);
+HttpResponse reply_with(const GuardedCommand& command) {
+  return reply(guarded_command_json(command));
 }
 
 // Returns the text, after asking the node of the device's connection if that may help.
@@ -55,17 +35,6 @@ awaitable<Bytes> complete_queued_reason(Control* control, Bytes device, QueuedRe
   const Json& delivery = client->at("delivery");
   co_return delivery.at("receives").get<bool>() ? Bytes{}
                                                 : delivery.at("reasons").back().get<Bytes>();
-}
-
-awaitable<MaybeCommand> ask_command(Control* control, Bytes device, Bytes id) {
-  Question<MaybeCommand> question = [device, id](ShardCore& core) -> MaybeCommand {
-    LaneState& lane = core.lanes().lane(cluster::lane_of(device));
-    const CommandRow* const row = lane.ledger().find(device, id);
-    if (row == nullptr) return std::nullopt;
-    return GuardedCommand{{*row, LaneGuards::find(lane, *row), CommandSenders::find(lane, *row)},
-                          find_queued_reason(core, *row)};
-  };
-  return ask(control, control->shard_of(device), std::move(question));
 }
 
 // Returns the commands with this chosen id, or none if a command has this id.
@@ -101,58 +70,6 @@ HttpResponse no_such_command(BytesView device, BytesView id) {
   return refuse(404, "device '" + Bytes{device} + "' has no command '" + Bytes{id} + "'");
 }
 
-bool is_same_payload(BytesView stored, BytesView wanted) {
-  const auto a = parse_json(stored), b = parse_json(wanted);
-  return a && b ? is_same_json(*a, *b) : stored == wanted;
-}
-
-bool is_same_command(const GuardedCommand& row, const CommandRequest& wanted) {
-  return row.name == wanted.name && is_same_payload(row.payload, wanted.payload) &&
-         row.group == wanted.group && row.guard == wanted.guard;
-}
-
-// For an id that was there before: the command as it stands, unless this is not a repetition of it.
-HttpResponse answer_again(const GuardedCommand& row, const CommandRequest& wanted) {
-  if (is_same_command(row, wanted)) return reply_with(row);
-  return refuse(409, "the id '" + row.id + "' is already used by another command, '" + row.name +
-                         "' with " + row.payload.substr(0, 200) +
-                         (row.group.empty() ? "" : " in group '" + row.group + "'") +
-                         "; use a different id for a new command");
-}
-
-struct Submission {
-  bool is_created = false;
-  std::optional<HttpResponse> refusal;
-};
-
-// Resumes when the command is on disk, or at once if its id is taken. Returns false if the store
-// did not take it.
-awaitable<bool> submit(Control* control, NewCommand command, std::shared_ptr<Submission> outcome) {
-  const std::uint16_t shard = control->shard_of(command.device);
-  std::function<bool(ShardCore&, std::uint64_t)> run = [command, outcome](ShardCore& core,
-                                                                          std::uint64_t request) {
-    if (!core.lanes().commands().is_granted(command)) {
-      outcome->refusal = refuse(
-          403, "the node that leads this device lacks the command_grant; reload it on every node");
-    } else if (const auto full = core.lanes().commands().check_room(command)) {
-      outcome->refusal = command.sender.mqtt && full->is_passing ? refuse_for_now(full->text)
-                                                                 : refuse(409, full->text);
-    }
-    if (outcome->refusal) return false;
-    outcome->is_created = core.lanes().submit(command, request);
-    return true;
-  };
-  return control->commit(shard, std::move(run));
-}
-
-awaitable<bool> report_again(Control* control, NewCommand command) {
-  const std::uint16_t shard = control->shard_of(command.device);
-  return control->commit(shard,
-                         [command = std::move(command)](ShardCore& core, std::uint64_t request) {
-                           return core.lanes().commands().report_again(command, request);
-                         });
-}
-
 // Resumes when the command has another number of steps, or is gone. Polling copies no payload.
 awaitable<void> await_step(Control* control, Bytes device, Bytes id, std::size_t steps,
                            Patience patience) {
@@ -172,51 +89,7 @@ awaitable<void> await_step(Control* control, Bytes device, Bytes id, std::size_t
 }  // namespace
 
 // POST /v1/devices/DEVICE/commands
-Answer post_command(Call call) {
-  if (!call.control->takes_commands()) co_return refuse(409, commands_are_off);
-  const Bytes device = call.request.path[2];
-  if (const auto checked = check_device(device); !checked) co_return refuse(checked.error());
-  const auto wanted = parse_command(call.request.body);
-  if (!wanted) co_return refuse(wanted.error());
-  const CommandSender sender = caller_of(call.request).sender;
-  const Result<Bytes> id =
-      wanted->id.empty() ? Result<Bytes>{new_command_id()} : own_id(sender, wanted->id);
-  if (!wanted->id.empty() && sender.is_limited) {
-    auto finding = ask_command(call.control, device, wanted->id);
-    const MaybeCommand earlier = co_await std::move(finding);
-    if (earlier && may_have_sent_earlier(call.request, earlier->sender) &&
-        is_same_command(*earlier, *wanted))
-      co_return reply_with(*earlier);
-  }
-  if (!id) co_return refuse(id.error());
-  const WallMillis wall = call.control->wall();
-  const StoreMillis now = call.control->store_now();
-  const std::uint64_t age = request_age(call.request, wall);
-  NewCommand command = new_command(*wanted, sender, wall - age, now - std::min(now, age));
-  command.device = device;
-  command.id = *id;
-  const auto outcome = std::make_shared<Submission>();
-  auto submitting = submit(call.control, command, outcome);
-  const bool committed = co_await std::move(submitting);
-  if (outcome->refusal) co_return std::move(*outcome->refusal);
-  if (!committed) co_return not_committed();
-  auto asking = ask_command(call.control, device, command.id);
-  MaybeCommand row = co_await std::move(asking);
-  if (row && outcome->is_created) co_return reply_with(*row, 201);
-  // Another request has a command with this id on its way to the disk at this moment.
-  const Patience patience{call.request, wait_seconds_max};
-  while (!row && !patience.over() && call.control->home_elsewhere(device) == 0) {
-    auto pausing = Patience::pause();
-    co_await std::move(pausing);
-    auto polling = ask_command(call.control, device, command.id);
-    row = co_await std::move(polling);
-  }
-  if (!row) co_return not_committed();
-  if (!sender.mqtt || !is_same_command(*row, *wanted)) co_return answer_again(*row, *wanted);
-  auto reporting = report_again(call.control, std::move(command));
-  const bool is_reported = co_await std::move(reporting);
-  co_return is_reported ? reply_with(*row) : not_committed();
-}
+Answer post_command(Call call) { return answer_call<SubmitCommand>(std::move(call)); }
 
 // GET /v1/devices/DEVICE/commands/ID?wait=S&version=V
 Answer get_command(Call call) {

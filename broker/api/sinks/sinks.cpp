@@ -6,8 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/sinks/sink_routes.hpp"
-#include "broker/calls/all_nodes.hpp"
-#include "broker/calls/peer_call.hpp"
+#include "broker/calls/peer_read.hpp"
 #include "broker/services/sinks/sink_json.hpp"
 #include "broker/services/sinks/sink_pause.hpp"
 #include "broker/session/leader/record_set.hpp"
@@ -84,21 +83,29 @@ Answer set_paused(Call call, bool paused) {
   co_return reply(answer);
 }
 
+struct ReadSinkStates {
+  struct State {
+    Bytes name, state, last_error;
+    std::uint64_t lag = 0;
+    NARU_WIRE_FIELDS(State, name, state, last_error, lag)
+  };
+  struct Reply {
+    std::vector<State> sinks;
+    NARU_WIRE_FIELDS(Reply, sinks)
+  };
+  static HttpRequest to_request() { return make_request("GET", "/v1/sinks"); }
+};
+
 // Returns why the sink cannot deliver its pending records on some node, or an empty string.
 awaitable<Bytes> ask_stall_reason(const Call* call) {
-  std::vector<Json> parts(1);
-  parts[0]["sinks"] = sinks_json(call->control->facts().sinks, call->control->wall());
-  auto asking = ask_others(call->control, make_request("GET", "/v1/sinks"));
-  const OtherNodes others = co_await std::move(asking);
-  for (const OtherNodes::Told& node : others.told) {
-    if (auto part = parse_json(node.body)) parts.push_back(std::move(*part));
-  }
-  for (const Json& part : parts) {
-    for (const Json& sink : part.at("sinks")) {
-      if (sink.at("name") == call->request.path[2] && sink.at("state") == "stalled" &&
-          sink.at("lag") != 0)
-        co_return "the target responds, but the sink is stalled: " +
-            sink.at("last_error").get<Bytes>();
+  ReadSinkStates::Reply own;
+  sinks_json(call->control->facts().sinks, call->control->wall()).get_to(own.sinks);
+  auto parts = co_await read_other_leaders<ReadSinkStates>(call->control);
+  parts.insert(parts.begin(), std::move(own));
+  for (const ReadSinkStates::Reply& part : parts) {
+    for (const ReadSinkStates::State& sink : part.sinks) {
+      if (sink.name == call->request.path[2] && sink.state == "stalled" && sink.lag != 0)
+        co_return "the target responds, but the sink is stalled: " + sink.last_error;
     }
   }
   co_return Bytes{};

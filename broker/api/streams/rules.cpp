@@ -5,13 +5,13 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/call/list_page.hpp"
-#include "broker/api/call/request_caller.hpp"
 #include "broker/api/streams/stream_reading.hpp"
 #include "broker/api/streams/stream_routes.hpp"
-#include "broker/calls/all_nodes.hpp"
 #include "broker/calls/ask.hpp"
+#include "broker/calls/peer_read.hpp"
 #include "broker/records/record_calls.hpp"
 #include "broker/services/audit/audit_message.hpp"
+#include "broker/services/commands/request_caller.hpp"
 #include "broker/services/streams/rule_totals.hpp"
 #include "broker/session/publish/publisher.hpp"
 #include "broker/shard/shard_core.hpp"
@@ -139,6 +139,20 @@ Result<std::optional<StreamCursor>> parse_until(BytesView stream, BytesView body
   return std::optional{*cursor};
 }
 
+struct ReadRuleSwitches {
+  struct Switch {
+    Bytes name;
+    bool enabled = true;
+    std::optional<WallMillis> changed_at;  // Empty if the rule has never been switched.
+    NARU_WIRE_FIELDS(Switch, name, enabled, changed_at)
+  };
+  struct Reply {
+    std::vector<Switch> rules;
+    NARU_WIRE_FIELDS(Reply, rules)
+  };
+  static HttpRequest to_request() { return make_request("GET", "/v1/rules?local=true"); }
+};
+
 // Takes the switch to the other nodes. Returns the newest change by which one of them has kept the
 // opposite setting, or 0.
 awaitable<WallMillis> spread_switch(Call call, storage::RuleSwitch turned, Json* answer) {
@@ -154,9 +168,9 @@ awaitable<WallMillis> spread_switch(Call call, storage::RuleSwitch turned, Json*
   if (!others.silent.empty()) (*answer)["missing"] = others.silent;
   WallMillis newest = 0;
   for (const OtherNodes::Told& each : others.told) {
-    const auto body = parse_json(each.body);
-    if (!body || body->at("enabled").get<bool>() == turned.enabled) continue;
-    newest = std::max(newest, body->at("changed_at").get<WallMillis>());
+    const auto kept = decode_wire<ReadRuleSwitches::Switch>(each.body);
+    if (!kept || kept->enabled == turned.enabled) continue;
+    newest = std::max(newest, kept->changed_at.value_or(0));
   }
   co_return newest;
 }
@@ -215,14 +229,12 @@ awaitable<bool> follow_rules(Control* control) {
   for (const MemberFacts& member : control->members()) {
     if (member.number == 0 || member.state == "self") continue;
     has_peer = true;
-    auto asking = get_from_node(control, member.number, "/v1/rules?local=true");
-    const Json body = co_await std::move(asking);
-    if (!body.contains("rules")) continue;
+    const auto answer = co_await read_member<ReadRuleSwitches>(control, member.number, 5);
+    if (!answer) continue;
     has_answer = true;
-    for (const Json& rule : body.at("rules")) {
-      if (!rule.at("changed_at").is_number()) continue;
-      storage::RuleSwitch told{rule.at("name").get<Bytes>(), rule.at("enabled").get<bool>(),
-                               rule.at("changed_at").get<WallMillis>()};
+    for (const ReadRuleSwitches::Switch& rule : answer->rules) {
+      if (!rule.changed_at) continue;
+      storage::RuleSwitch told{rule.name, rule.enabled, *rule.changed_at};
       auto turning = control->switch_rule(std::move(told));
       co_await std::move(turning);
     }

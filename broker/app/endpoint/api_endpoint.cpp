@@ -104,7 +104,7 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
     }
     serve(config, open, control, api, guard);
   }
-  services_.start(api, !guards.empty());
+  services_.start(!guards.empty());
   for (const auto& server : servers_) {
     if (auto started = server->start(); !started) return started;
   }

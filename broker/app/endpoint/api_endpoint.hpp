@@ -2,7 +2,7 @@
 //
 // ApiEndpoint serves the node's /v1 API on shard 0: on its Unix socket, on each `http_api`
 // listener, and to the other nodes. The listeners also serve the dashboard. It starts and stops
-// the Services together with the servers, because each needs the other.
+// the Services together with the servers.
 //
 // Owned by Node. Shard 0 must end before close().
 #pragma once
@@ -38,7 +38,7 @@ class ApiEndpoint {
   }
 
   bool is_open() const { return is_open_; }  // Any thread.
-  // Answers a request that came through no socket. Any thread; `done` runs on shard 0.
+  // Answers the request of another node. Any thread; `done` runs on shard 0.
   // REQUIRES: is_open().
   void answer(HttpRequest request, std::function<void(HttpResponse)> done);
 

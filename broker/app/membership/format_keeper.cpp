@@ -4,10 +4,8 @@
 #include <algorithm>
 #include <utility>
 
-#include <nlohmann/json.hpp>
-
-#include "broker/calls/all_nodes.hpp"
-#include "broker/net/http/json_text.hpp"
+#include "broker/app/membership/read_nodes.hpp"
+#include "broker/calls/peer_read.hpp"
 #include "broker/net/http/reply.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "storage/base/log.hpp"
@@ -73,9 +71,9 @@ awaitable<void> FormatKeeper::ask_members(Control* control) {
   for (const MemberFacts& member : members) {
     FormatVersion highest = member.state == "self" ? facts_.highest : format_version_min;
     if (member.linked) {
-      const Json answer = co_await get_from_node(control, member.number, "/v1/nodes");
-      highest = answer.value("max_format_version", format_version_min);
-      is_held = is_held || (!answer.empty() && highest <= facts_.version);
+      const auto answer = co_await read_member<ReadNodes>(control, member.number, 5);
+      if (answer) highest = answer->max_format_version.value_or(format_version_min);
+      is_held = is_held || (answer && highest <= facts_.version);
     }
     common = std::min(common, highest);
     (highest > facts_.version ? supporters : others).push_back(member.number);

@@ -3,11 +3,8 @@
 #include <optional>
 #include <utility>
 
-#include <nlohmann/json.hpp>
-
-#include "broker/calls/all_nodes.hpp"
+#include "broker/calls/peer_read.hpp"
 #include "broker/config/shared_settings.hpp"
-#include "broker/net/http/json_text.hpp"
 #include "storage/base/build_name.hpp"
 #include "storage/base/log.hpp"
 
@@ -15,14 +12,12 @@ namespace naru::broker {
 
 namespace {
 
-// Reads a response to GET /v1/nodes. Returns nothing for a release that sends no digests.
-std::optional<SettingDigests> digests_in(const Json& body, const SettingDigests& own) {
-  if (!body.contains("settings")) return std::nullopt;
-  SettingDigests digests;
-  for (const auto& [name, digest] : body.at("settings").items()) {
-    if (digest.is_string()) digests[name] = digest.get<std::string>();
-  }
-  if (!body.contains("packaged_settings")) {  // Release 0.5.0.
+// Returns nothing for a release that sends no digests.
+std::optional<SettingDigests> digests_in(const ReadNodes::Reply& answer,
+                                         const SettingDigests& own) {
+  if (!answer.settings) return std::nullopt;
+  SettingDigests digests = *answer.settings;
+  if (!answer.packaged_settings) {  // Release 0.5.0.
     for (const auto& [name, digest] : own) {
       const auto theirs = digests.find(name);
       const std::string_view their_digest =
@@ -32,25 +27,23 @@ std::optional<SettingDigests> digests_in(const Json& body, const SettingDigests&
     }
     return digests;
   }
-  for (const Json& name : body.at("packaged_settings")) {
-    if (name.is_string()) digests[name.get<std::string>()] = packaged_digest;
-  }
+  for (const Bytes& name : *answer.packaged_settings) digests[name] = packaged_digest;
   return digests;
 }
 
-MemberDetails details_in(const Json& body) {
+MemberDetails details_in(const ReadNodes::Reply& answer) {
   MemberDetails details;
-  if (!body.is_object()) return details;
-  details.problems = body.value("own_problems", details.problems);
-  details.warnings = body.value("own_warnings", details.warnings);
-  for (const Json& node : body.value("nodes", Json::array())) {
-    if (node.value("state", "") != "self") continue;
-    details.version = node.value("version", "");
-    details.name = node.value("name", "");
-    if (!node.contains("usage")) continue;
-    details.usage.emplace().each_field([&](const char* name, std::uint64_t& value) {
-      value = node.at("usage").value(name, value);
-    });
+  details.problems = answer.own_problems.value_or(details.problems);
+  details.warnings = answer.own_warnings.value_or(details.warnings);
+  for (const ReadNodes::Member& node : answer.nodes) {
+    if (node.state != "self") continue;
+    details.version = node.version.value_or("");
+    details.name = node.name.value_or("");
+    if (!node.usage) continue;
+    details.usage.emplace().each_field(
+        [&usage = *node.usage](const char* name, std::uint64_t& value) {
+          if (const auto found = usage.find(name); found != usage.end()) value = found->second;
+        });
   }
   return details;
 }
@@ -70,22 +63,22 @@ awaitable<void> SettingsWatch::compare(Control* control) {
       rejected_before_ = member.refused_datagrams;
     }
     if (!member.linked) continue;
-    const HttpResponse response =
-        co_await call_node(control, member.number, make_request("GET", "/v1/nodes"));
-    take_response(member.number, response.body);
+    const auto answer = co_await read_member<ReadNodes>(control, member.number);
+    take_response(member.number, answer);
   }
 }
 
-void SettingsWatch::take_response(std::uint16_t member, std::string_view text) {
-  const Json body = parse_json(text).value_or(Json{});
+void SettingsWatch::take_response(std::uint16_t member,
+                                  const std::optional<ReadNodes::Reply>& answer) {
   const auto theirs = [&] {
     const std::lock_guard lock{mutex_};
-    return digests_in(body, own_);
+    return answer ? digests_in(*answer, own_) : std::nullopt;
   }();
   if (theirs) set_differences(member, *theirs);
   const std::lock_guard lock{mutex_};
-  MemberDetails before = std::exchange(reported_[member], details_in(body));
-  if (body.contains("nodes")) {
+  MemberDetails before =
+      std::exchange(reported_[member], answer ? details_in(*answer) : MemberDetails{});
+  if (answer) {
     theirs_[member] = theirs.value_or(SettingDigests{});
   } else {  // The call has failed. Texts about the member still need to name it.
     reported_[member].name = std::move(before.name);

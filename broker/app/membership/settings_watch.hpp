@@ -11,9 +11,9 @@
 #include <map>
 #include <mutex>
 #include <string>
-#include <string_view>
 #include <vector>
 
+#include "broker/app/membership/read_nodes.hpp"
 #include "broker/calls/control.hpp"
 #include "broker/calls/member_facts.hpp"
 
@@ -26,8 +26,8 @@ class SettingsWatch {
 
   // Asks each linked member for its digests, and logs a difference when it changes.
   awaitable<void> compare(Control* control);
-  // Takes the body of a member's response to GET /v1/nodes, which can be an error.
-  void take_response(std::uint16_t member, std::string_view text);
+  // Takes a member's reply, which is empty if the call has failed.
+  void take_response(std::uint16_t member, const std::optional<ReadNodes::Reply>& answer);
 
   // Fills in MemberFacts::settings, and the versions and problems.
   void add_to(std::vector<MemberFacts>& members) const;

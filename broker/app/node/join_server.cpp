@@ -2,9 +2,7 @@
 #include "broker/app/node/join_server.hpp"
 
 #include <boost/asio/post.hpp>
-#include <nlohmann/json.hpp>
 
-#include "broker/calls/call.hpp"
 #include "broker/config/join/offer_files.hpp"
 #include "storage/base/log.hpp"
 
@@ -21,20 +19,19 @@ Bytes refuse_join(const cluster::JoinRequest& request, std::string reason) {
 void JoinServer::answer(const cluster::JoinRequest& request,
                         const std::function<void(Bytes)>& done) {
   if (!api_.is_open()) return done(refuse_join(request, "the node is starting; try again"));
-  api_.answer(
-      make_request("GET", "/v1/cluster/join-token"), [this, request, done](HttpResponse current) {
-        boost::asio::post(*threads_.reader, [this, request, done, current = std::move(current)] {
-          done(make_reply(request, current));
-        });
-      });
+  services_.read_join_token([this, request, done](JoinTokenId current) {
+    boost::asio::post(*threads_.reader, [this, request, done, current = std::move(current)] {
+      done(make_reply(request, current));
+    });
+  });
 }
 
 Bytes JoinServer::make_reply(const cluster::JoinRequest& request,
-                             const HttpResponse& current) const {
-  if (current.status != 200)
-    return refuse_join(request, "the cluster cannot check the token: " + reason_of(current));
-  const Json record = parse_json(current.body).value_or(Json::object());
-  if (record.value("id", Bytes{}) != request.token_id) {
+                             const JoinTokenId& current) const {
+  if (!current)
+    return refuse_join(request,
+                       "the cluster cannot check the token: " + reason_of(current.error()));
+  if (current->id != request.token_id) {
     return refuse_join(request,
                        "the token has been replaced; print the current one with `naru cluster "
                        "token` on a member");

@@ -18,8 +18,9 @@ namespace naru::broker {
 
 class JoinServer {
  public:
-  JoinServer(const ClusterMembership& membership, ApiEndpoint& api, const StoreThreads& threads)
-      : membership_(membership), api_(api), threads_(threads) {}
+  JoinServer(const ClusterMembership& membership, const ApiEndpoint& api, Services& services,
+             const StoreThreads& threads)
+      : membership_(membership), api_(api), services_(services), threads_(threads) {}
 
   // Call it before the node starts.
   void set_config_file(std::string path) { config_file_ = std::move(path); }
@@ -27,11 +28,11 @@ class JoinServer {
   void answer(const cluster::JoinRequest& request, const std::function<void(Bytes)>& done);
 
  private:
-  // `current` is the response with the id of the token that is in force.
-  Bytes make_reply(const cluster::JoinRequest& request, const HttpResponse& current) const;
+  Bytes make_reply(const cluster::JoinRequest& request, const JoinTokenId& current) const;
 
   const ClusterMembership& membership_;
-  ApiEndpoint& api_;
+  const ApiEndpoint& api_;
+  Services& services_;
   const StoreThreads& threads_;
   std::string config_file_;
 };

@@ -391,8 +391,8 @@ Result<void> Node::start_pipeline() {
   sources_.prepare(
       config_, store_.node.node, [this] { return clock_.store_now(); },
       [this] { return membership_.replication && membership_.replication->is_isolated(); },
-      [this](HttpRequest request, std::function<void(HttpResponse)> done) {
-        api_.answer(std::move(request), std::move(done));
+      [this](CommandSubmission submission, std::function<void(SubmittedCommand)> done) {
+        services_.send_command(std::move(submission), std::move(done));
       });
   return {};
 }

@@ -79,7 +79,7 @@ class Node {
       shards_,  membership_, access_,
       limiter_, services_,   [this](Instant now) { housekeeper_.on_shard_turn(now); }};
   BridgeServices bridge_services_{clock_.system(), shards_, limiter_};
-  JoinServer joins_{membership_, api_, threads_};
+  JoinServer joins_{membership_, api_, services_, threads_};
   ClusterServices cluster_services_;
   Bridges bridges_{bridge_services_};
   Sinks sinks_{clock_.system(), shards_};

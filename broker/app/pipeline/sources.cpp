@@ -11,6 +11,8 @@
 #include "broker/session/publish/publisher.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/json/exact_json.hpp"
+#include "broker/text/json/json_fault.hpp"
+#include "broker/text/take_prefix.hpp"
 #include "cluster/lanes/lane_id.hpp"
 
 namespace naru::broker {
@@ -48,8 +50,12 @@ Route route_of(const SourceRun& run) {
 // The command as the control interface takes it: known again when it comes twice, and no longer of
 // use than it was meant to be. A fault where that time is over.
 Bytes body_of(const SourceRecord& record, WallMillis now, Bytes& fault) {
-  auto json = parse_json(record.payload);
-  if (!json || !json->is_object()) return record.payload;  // That is refused with a reason.
+  BytesView text = record.payload;
+  take_prefix(text, "\xef\xbb\xbf");  // A byte order mark.
+  auto json = parse_json(text);
+  if (const auto malformed = json || text.empty() ? std::nullopt : describe_json_fault(text))
+    fault = "the body is not a valid JSON object: " + *malformed;
+  if (!json || !json->is_object()) return Bytes{text};  // That is refused with a reason.
   if (auto& id = (*json)["id"]; id.is_null()) id = record.id;
   if (json->contains("expires_s")) {
     if (const auto seconds = as_whole_number(json->at("expires_s")))
@@ -66,16 +72,7 @@ Bytes body_of(const SourceRecord& record, WallMillis now, Bytes& fault) {
   return dump(*json);
 }
 
-Bytes reason_of(const HttpResponse& response) {
-  const auto json = parse_json(response.body);
-  if (json && json->is_object() && json->contains("error") && json->at("error").is_string()) {
-    return json->at("error").get<Bytes>();
-  }
-  return "status " + std::to_string(response.status);
-}
-
 SourceAnswer answer_of(unsigned status) {
-  if (status == 200 || status == 201) return SourceAnswer::done;
   const bool is_temporary = status == 421 || status == 429;  // 421: the lane has just moved.
   return status >= 400 && status < 500 && !is_temporary ? SourceAnswer::refused
                                                         : SourceAnswer::failed;
@@ -97,10 +94,10 @@ std::vector<std::string> faults_of_sources(const Config& config) {
 
 void Sources::prepare(const Config& config, std::uint64_t node,
                       std::function<StoreMillis()> store_now, std::function<bool()> is_cut_off,
-                      AskApi ask) {
+                      Submit submit) {
   is_cut_off_ = std::move(is_cut_off);
   store_now_ = std::move(store_now);
-  ask_ = std::move(ask);
+  submit_ = std::move(submit);
   std::random_device device;
   for (const SourceConfig& one : config.sources) {
     const Rng rng{std::uint64_t{device()} << 32 | device()};
@@ -161,16 +158,16 @@ void Sources::publish(const SourceRunRef& run, const SourceRecord& record,
 
 void Sources::command(const std::string& source, const SourceRecord& record, Told then) {
   Bytes fault;
-  HttpRequest request;
-  request.method = "POST";
-  request.source = source;
-  request.target = write_path({"v1", "devices", record.key, "commands"});
-  request.body = body_of(record, wall(), fault);
+  SubmitCommand::Request request{
+      record.key, body_of(record, wall(), fault), {}, SystemClock{}.now()};
+  request.caller.sender.name = "source:" + source;
   if (record.key.empty()) fault = "its key names no device";
   if (!fault.empty()) return then(SourceAnswer::refused, fault);
-  ask_(std::move(request), [then = std::move(then)](const HttpResponse& response) {
-    const SourceAnswer answer = answer_of(response.status);
-    then(answer, answer == SourceAnswer::done ? Bytes{} : reason_of(response));
+  submit_({std::move(request)}, [then = std::move(then)](const SubmittedCommand& stored) {
+    if (stored) return then(SourceAnswer::done, {});
+    const unsigned status = stored.error().status;
+    const Bytes reason = reason_of(stored.error());
+    then(answer_of(status), reason.empty() ? "status " + std::to_string(status) : reason);
   });
 }
 

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "broker/config/config.hpp"
-#include "broker/net/http/http_message.hpp"
+#include "broker/services/commands/submit_command.hpp"
 #include "broker/shard/loop/shards.hpp"
 #include "broker/sink/kafka/source_link.hpp"
 
@@ -21,15 +21,15 @@ namespace naru::broker {
 
 class Sources final : public SourceHost {
  public:
-  // The control interface, on any thread; `told` on shard 0.
-  using AskApi = std::function<void(HttpRequest request, std::function<void(HttpResponse)> told)>;
+  // Services::send_command().
+  using Submit = std::function<void(CommandSubmission, std::function<void(SubmittedCommand)>)>;
 
   Sources(const Clock& clock, const Shards& shards, NodePressure& pressure)
       : clock_(clock), shards_(shards), pressure_(pressure) {}
 
   // Before facts(). node: its id in the store. store_now: the time that expiry goes by.
   void prepare(const Config& config, std::uint64_t node, std::function<StoreMillis()> store_now,
-               std::function<bool()> is_cut_off, AskApi ask);
+               std::function<bool()> is_cut_off, Submit submit);
   void start();
   void stop();
   std::vector<SourceFacts> facts() const;
@@ -50,7 +50,7 @@ class Sources final : public SourceHost {
   NodePressure& pressure_;
   std::function<StoreMillis()> store_now_;
   std::function<bool()> is_cut_off_;
-  AskApi ask_;
+  Submit submit_;
   std::vector<std::unique_ptr<SourceLink>> links_;
 };
 

@@ -38,7 +38,6 @@ struct HttpGrant {
   WallMillis expires_at = 0;
   std::uint64_t records_version = 0;
   std::optional<GrantedTimes> times{};
-  Bytes mqtt_sender{};  // An encoded MqttSender, if a publish has made the request.
 };
 
 struct RequestHeaders {
@@ -81,7 +80,6 @@ struct HttpRequest {
   Bytes caller{};
   HttpGrant grant{};
   RequestHeaders headers{};
-  Bytes source{};  // The name of the Kafka source that makes this request, if one does.
   // When it reached this machine. Empty for a request that a route makes.
   std::optional<Instant> arrival{};
   HttpUpload upload{};

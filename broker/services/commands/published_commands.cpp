@@ -3,8 +3,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/auth/role.hpp"
-#include "broker/calls/control.hpp"
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/net/http/reply.hpp"
 #include "broker/services/commands/command_request.hpp"
@@ -14,7 +12,6 @@
 #include "broker/text/json/json_object_writer.hpp"
 #include "broker/text/utf8.hpp"
 #include "storage/base/options.hpp"
-#include "storage/tables/schema.hpp"
 
 namespace naru::broker {
 namespace {
@@ -69,24 +66,15 @@ ReasonCode reason_of_status(unsigned status) {
   return status == 429 ? ReasonCode::quota_exceeded : ReasonCode::implementation_specific_error;
 }
 
-constexpr const char* passes_member = "passes";
-
-bool is_refused_for_now(const HttpResponse& response) {
-  return response.status == 409 &&
-         parse_json(response.body).value_or(Json::object()).contains(passes_member);
-}
-
-CommandAnswer answer_of_response(const HttpResponse& response) {
-  if (response.status < 300) return {ReasonCode::success, {}};
-  const Json body = parse_json(response.body).value_or(Json::object());
-  CommandAnswer answer{reason_of_status(response.status), body.value("error", "")};
-  if (response.status >= 500) answer.text = CommandAnswer{}.text + " (" + answer.text + ")";
+CommandAnswer answer_of_refusal(const HttpResponse& refusal) {
+  CommandAnswer answer{reason_of_status(refusal.status), reason_of(refusal)};
+  if (refusal.status >= 500) answer.text = CommandAnswer{}.text + " (" + answer.text + ")";
   return answer;
 }
 
 }  // namespace
 
-Result<HttpRequest> request_of_publish(const PublishedCommand& published) {
+Result<CommandSubmission> submission_of_publish(const PublishedCommand& published) {
   const SendTopic topic = parse_send_topic(published.topic).value_or(SendTopic{});
   if (const auto checked = check_device(topic.device); !checked) return checked.error();
   const Result<Bytes> text = topic.name ? body_of_short_form(*topic.name, published.payload)
@@ -116,22 +104,14 @@ Result<HttpRequest> request_of_publish(const PublishedCommand& published) {
   body["expires_s"] = lifetime_s;
   write_guard_age(body, *command);  // The device's leader may run release 0.5.0.
   if (command->id.empty()) body["id"] = encode_hex(random_bytes(8));
-  HttpRequest request = make_request(
-      "POST", write_path({"v1", "devices", Bytes{topic.device}, "commands"}), dump(body));
-  request.caller = "mqtt:" + user;
-  request.peer.address = published.address;
-  request.arrival = published.arrival;
-  request.grant = {Bytes{name_of(Role::commander)},
-                   {},
-                   grant->commands,
-                   grant->groups,
-                   encode_hex(sha256(request.caller).substr(0, 8))};
-  request.grant.mqtt_sender = storage::encode_row(published.sender);
-  return request;
-}
-
-HttpResponse refuse_for_now(BytesView reason) {
-  return reply(Json{{"error", reason}, {passes_member, true}}, 409);
+  const Bytes name = "mqtt:" + user;
+  RequestCaller caller{{name, encode_hex(sha256(name).substr(0, 8))}, false};
+  caller.sender.is_limited = true;
+  caller.sender.mqtt = published.sender;
+  return CommandSubmission{{Bytes{topic.device}, dump(body), std::move(caller), published.arrival},
+                           published.address,
+                           grant->commands,
+                           grant->groups};
 }
 
 std::optional<Duration> PublishedCommands::take_turn(const PublishedCommand& published) {
@@ -146,15 +126,15 @@ std::optional<Duration> PublishedCommands::take_turn(const PublishedCommand& pub
   return bucket->ready_at(rate_) - now;
 }
 
-// The request has an id, so it can be repeated while its lane changes its leader.
+// The command has an id, so it can be repeated while its lane changes its leader.
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
-awaitable<HttpResponse> PublishedCommands::post(HttpRequest request) {
+awaitable<SubmittedCommand> PublishedCommands::submit(CommandSubmission submission) {
   constexpr int attempts_max = 4;
   constexpr unsigned retry_moments = 25;
   for (int attempt = 1;; ++attempt) {
-    if (is_stopped_) co_return not_committed();
-    HttpResponse response = co_await api_(request);
-    if (response.status < 500 || attempt == attempts_max) co_return response;
+    if (call_.request.abandoned()) co_return std::unexpected{not_committed()};
+    SubmittedCommand stored = co_await submit_command(call_, submission);
+    if (stored || stored.error().status < 500 || attempt == attempts_max) co_return stored;
     co_await Patience::pause(retry_moments);
   }
 }
@@ -179,26 +159,26 @@ awaitable<CommandAnswer> PublishedCommands::answer(
       co_return CommandAnswer{
           ReasonCode::quota_exceeded, "the connection ended during a pause", {}, true};
   }
-  Result<HttpRequest> request = request_of_publish(*published);
-  if (!request) {
-    CommandAnswer refusal = answer_of_response(refuse(request.error()));
-    refusal.ignores_ledger = request.error().code == Errc::busy;
+  const Result<CommandSubmission> submission = submission_of_publish(*published);
+  if (!submission) {
+    CommandAnswer refusal = answer_of_refusal(refuse(submission.error()));
+    refusal.ignores_ledger = submission.error().code == Errc::busy;
     co_return refusal;
   }
-  request->abandoned = [this] { return is_stopped_; };
-  const CommandRequest command = parse_command(request->body).value();
+  const CommandRequest command = parse_command(submission->request.command).value();
   const Instant expiry = published->arrival + Seconds{command.expires_s};
   const Instant began = RequestClock::of_thread().now();
   Instant now = began;  // After the last pause.
-  HttpResponse response;
+  SubmittedCommand stored;
   for (unsigned moments = 1;; moments = std::min(2 * moments, room_moments_max)) {
-    response = co_await post(*request);
-    if (!published->waits_for_room || !is_refused_for_now(response)) break;
+    stored = co_await submit(*submission);
+    if (stored || !published->waits_for_room || !is_refused_for_now(stored.error())) break;
     co_await Patience::pause(moments);
     now = RequestClock::of_thread().now();
     if (published->open_connection.expired() || now >= expiry) break;
   }
-  CommandAnswer answer = answer_of_response(response);
+  CommandAnswer answer =
+      stored ? CommandAnswer{ReasonCode::success, {}} : answer_of_refusal(stored.error());
   if (answer.reason == ReasonCode::unspecified_error) answer.id = command.id;
   answer.paused = now - began;
   co_return answer;

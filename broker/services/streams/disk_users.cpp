@@ -6,7 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "broker/calls/all_nodes.hpp"
+#include "broker/calls/peer_read.hpp"
 #include "broker/services/streams/lane_tally.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/ascii_case.hpp"
@@ -65,13 +65,18 @@ DiskUsers users_in(const DiskSurvey& survey) {
   return users;
 }
 
-void add_users_of_node(DiskUsers& users, BytesView body) {
-  const Json store = parse_json(body).value_or(Json{});
-  if (!store.contains("largest_users")) return;
-  for (const Json& each : store.at("largest_users"))
-    users.add({parse_disk_user_kind(each.value("kind", "")), each.value("name", ""),
-               each.value("bytes", std::uint64_t{0})});
-}
+struct ReadDiskUsers {
+  struct User {
+    Bytes kind, name;
+    std::uint64_t bytes = 0;
+    NARU_WIRE_FIELDS(User, kind, name, bytes)
+  };
+  struct Reply {
+    std::vector<User> largest_users;
+    NARU_WIRE_FIELDS(Reply, largest_users)
+  };
+  static HttpRequest to_request() { return make_request("GET", "/v1/store"); }
+};
 
 // A client chooses its id, and an operator pastes the command into a shell.
 std::string describe_offline_session(const Bytes& id, const std::string& size) {
@@ -128,8 +133,11 @@ awaitable<DiskUsers> find_disk_users(Control* control, bool asks_others) {
   }
   DiskUsers users = users_in(*survey);
   if (asks_others) {
-    const OtherNodes others = co_await ask_others(control, make_request("GET", "/v1/store"));
-    for (const OtherNodes::Told& node : others.told) add_users_of_node(users, node.body);
+    const auto others = co_await read_other_leaders<ReadDiskUsers>(control);
+    for (const ReadDiskUsers::Reply& node : others) {
+      for (const ReadDiskUsers::User& each : node.largest_users)
+        users.add({parse_disk_user_kind(each.kind), each.name, each.bytes});
+    }
   }
   users.keep_largest();
   co_return users;

@@ -6,6 +6,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "broker/calls/wire_json.hpp"
+
 namespace naru::broker::settings_watch_test {
 
 TEST_CASE("A failed call keeps a member's name and version, but not its problems", "[settings]") {
@@ -18,11 +20,14 @@ TEST_CASE("A failed call keeps a member's name and version, but not its problems
     watch.add_to(members);
     return members[0].details;
   };
-  watch.take_response(2, R"({"nodes": [{"state": "self", "name": "cedar", "version": "0.5.0"}],
-                             "own_problems": ["the disk is full"]})");
+  const auto respond = [&watch](BytesView body) {
+    watch.take_response(2, decode_wire<ReadNodes::Reply>(body));
+  };
+  respond(R"({"nodes": [{"state": "self", "name": "cedar", "version": "0.5.0"}],
+              "own_problems": ["the disk is full"]})");
   REQUIRE(details().problems.size() == 1);
 
-  watch.take_response(2, GENERATE(R"({"error": "node 2 is unreachable"})", ""));
+  respond(GENERATE(R"({"error": "node 2 is unreachable"})", ""));
   CHECK(details().name == "cedar");
   CHECK(details().version == "0.5.0");
   CHECK(details().problems.empty());

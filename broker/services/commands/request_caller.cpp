@@ -1,5 +1,5 @@
-// broker/api/call/request_caller.cpp
-#include "broker/api/call/request_caller.hpp"
+// broker/services/commands/request_caller.cpp
+#include "broker/services/commands/request_caller.hpp"
 
 #include "broker/auth/role.hpp"
 #include "broker/calls/call.hpp"
@@ -15,13 +15,11 @@ constexpr BytesView caller_parameter = "forwarded_caller";
 
 RequestCaller caller_of_grant(const HttpRequest& request) {
   const HttpGrant& grant = request.grant;
-  RequestCaller caller{
-      {request.source.empty() ? request.caller : "source:" + request.source, grant.token_id},
-      grant.role.empty() || grant.role == name_of(Role::admin)};
+  RequestCaller caller{{request.caller, grant.token_id},
+                       grant.role.empty() || grant.role == name_of(Role::admin)};
   caller.has_time_range = grant.times.has_value();
   CommandSender& sender = caller.sender;
-  if (MqttSender mqtt; storage::decode_row(grant.mqtt_sender, mqtt)) sender.mqtt = std::move(mqtt);
-  if (grant.commands.empty() && !sender.mqtt) return caller;
+  if (grant.commands.empty()) return caller;
   sender.is_limited = true;
   sender.records_version = grant.records_version;
   sender.ends_at = grant.expires_at;
@@ -31,17 +29,11 @@ RequestCaller caller_of_grant(const HttpRequest& request) {
   return caller;
 }
 
-std::uint64_t age_on_this_node(const HttpRequest& request) {
-  const Instant now = SystemClock{}.now();
-  const auto age = std::chrono::duration_cast<Millis>(now - request.arrival.value_or(now));
-  return static_cast<std::uint64_t>(age.count());
-}
-
 }  // namespace
 
 RequestCaller caller_of(const HttpRequest& request) {
   const Bytes attached = text_parameter(request.query, caller_parameter);
-  if (!request.passed_on || attached.empty()) return caller_of_grant(request);
+  if (!request.caller.empty() || attached.empty()) return caller_of_grant(request);
   RequestCaller caller;
   BytesView parts = attached;
   const auto take_part = [&parts](auto& row) {
@@ -52,20 +44,24 @@ RequestCaller caller_of(const HttpRequest& request) {
   return caller;
 }
 
-std::uint64_t request_age(const HttpRequest& request, WallMillis now) {
-  std::uint64_t age = age_on_this_node(request);
-  const WallMillis arrived_at = caller_of(request).arrived_at;
-  if (arrived_at != 0 && arrived_at < now) age = std::max(age, now - arrived_at);
-  return age - age % 1000;
+std::uint64_t age_on_this_node(std::optional<Instant> arrival) {
+  const Instant now = SystemClock{}.now();
+  const auto age = std::chrono::duration_cast<Millis>(now - arrival.value_or(now));
+  return static_cast<std::uint64_t>(age.count());
+}
+
+void attach_caller(HttpRequest& request, const RequestCaller& caller) {
+  Bytes value = encode_base64url(storage::encode_row(caller));
+  if (caller.sender.mqtt)
+    value.append(".").append(encode_base64url(storage::encode_row(*caller.sender.mqtt)));
+  set_parameter(request, caller_parameter, value);
 }
 
 void attach_caller(HttpRequest& request, WallMillis now) {
-  if (request.caller.empty() && request.source.empty()) return;
+  if (request.caller.empty()) return;
   RequestCaller caller = caller_of_grant(request);
-  caller.arrived_at = now - age_on_this_node(request);
-  Bytes value = encode_base64url(storage::encode_row(caller));
-  if (caller.sender.mqtt) value.append(".").append(encode_base64url(request.grant.mqtt_sender));
-  set_parameter(request, caller_parameter, value);
+  caller.arrived_at = now - age_on_this_node(request.arrival);
+  attach_caller(request, caller);
 }
 
 std::optional<HttpResponse> refuse_attached_caller(const HttpRequest& request) {
@@ -97,8 +93,7 @@ std::optional<HttpResponse> use_only_match(const std::vector<ChosenIdMatch>& mat
                          describe(matches[1]));
 }
 
-bool may_have_sent_earlier(const HttpRequest& request, const CommandSender& stored) {
-  const RequestCaller caller = caller_of(request);
+bool may_have_sent_earlier(const RequestCaller& caller, const CommandSender& stored) {
   return stored.name.empty() && !caller.has_time_range && !caller.sender.mqtt;
 }
 
