@@ -49,6 +49,10 @@ void LaneGroups::on(hop::GroupMember& member) {
     const hop::Subscribed joined{member.reply, member.packet_id, {}, {}};
     context_.output.hops[context_.settings.place()].emplace_back(
         hop::RoutesAdded{place_of(member.reply), joined});
+    // From here on, `packet_id` is the tag of a session's connection, which only tell() sets.
+    const Group::Member* const known =
+        session.group->find({member.kind, member.owner, member.place});
+    member.packet_id = known != nullptr ? known->says.packet_id : std::uint16_t{0};
   }
   member.window = member_window(context_.settings, member.window);
   session.group->put(std::move(member));
@@ -218,6 +222,8 @@ void LaneGroups::to_member(const Group::Member& to, Carried message, int options
   delivery = {to.says.kind, to.says.place, to.says.owner, static_cast<std::uint8_t>(options), {}};
   if (to.says.subscription_id != 0) delivery.subscription_ids = {to.says.subscription_id};
   const bool is_here = to.says.kind == Route::Kind::connection;
+  // Repeats the tag that tell() has announced. Nobody waits for a reply, so the field is free.
+  if ((options & lent_flag) != 0) publish.reply.place = to.says.packet_id;
   const Place place = is_here ? to.says.place : context_.settings.leader_of(to.says.place);
   context_.output.hops[place].emplace_back(std::move(publish));
 }
@@ -319,9 +325,14 @@ void LaneGroups::tell(MemberState state, LaneId lane, SessionNumber session, con
   hop::GroupMember member{row.filter,  Route::Kind::session, lane, session, state,
                           row.options, row.subscription_id,  0,    0,       0};
   if (state == MemberState::connected) {
-    const Presence* const presence =
-        parts_.clients.find(context_.led(lane).find_session(session)->client_id);
+    const Session& connected = *context_.led(lane).find_session(session);
+    const Presence* const presence = parts_.clients.find(connected.client_id);
     member.window = presence == nullptr ? std::uint16_t{1} : presence->window;
+    // A session waits for no SUBACK here, so `packet_id` can carry a tag of its connection. See
+    // is_for_former_connection() in lane_queues.cpp.
+    if (context_.settings.shares_by_publisher) {
+      member.packet_id = static_cast<std::uint16_t>(connected.epoch % UINT16_MAX + 1);
+    }
   }
   const LaneId home = lane_of_group(row.filter);
   context_.to_leader_of(home, std::move(member));

@@ -76,6 +76,16 @@ bool could_overtake(const Session& session, const MessageView& view, std::uint8_
   });
 }
 
+// Returns true if a group dispatched the message before it learned of the session's current
+// connection. The message would overtake those that the former connection has requeued. The group
+// puts the connection's tag from LaneGroups::tell() into `reply.place`. The tag is 0 with round
+// robin, and from a node of an older release.
+bool is_for_former_connection(const Session* session, const hop::PublishTo& publish) {
+  const std::uint16_t tag = publish.reply.place;
+  return tag != 0 && session != nullptr && session->connection != 0 &&
+         tag != session->epoch % UINT16_MAX + 1;
+}
+
 }  // namespace
 
 // Whether a limit of the session keeps a new message out. Where the
@@ -270,7 +280,12 @@ void LaneQueues::on(hop::PublishTo& publish, LiveSink& live) {
         const bool may_queue = !repeated && context_.room.sessions && !behind;
         deliver_qos0(lane, publish.message, delivery, may_queue ? &references : nullptr);
       } else if ((delivery.options & lent_flag) != 0) {
-        enqueue_lent(lane, delivery, view, references);
+        if (is_for_former_connection(lane.find_session(delivery.owner), publish)) {
+          parts_.groups.answer(answer_of(place_of(view.origin), AnswerKind::returned,
+                                         delivery.place, delivery.owner));
+        } else {
+          enqueue_lent(lane, delivery, view, references);
+        }
       } else if (!repeated && context_.room.sessions && !behind) {
         enqueue_one(lane, delivery, view, references);
       } else if (!repeated && (behind || lane.find_session(delivery.owner) != nullptr)) {

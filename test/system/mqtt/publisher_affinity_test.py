@@ -6,6 +6,7 @@ import time
 import pytest
 
 from cluster_actions import groups_on, names_on
+from narud_network import Lan
 from narud_server import wait_until
 from raw_mqtt import V5, Kind, Missing, keep
 from replicated_cluster import ReplicatedCluster, await_settled, await_leaders
@@ -120,6 +121,26 @@ def test_order_survives_session_takeovers_under_load(broker, join, pool, workers
         workers[1] = join(broker, V5, workers[1].client_id, **keep(V5))
         pool.await_acks(4)
     pool.work(workers, allows_duplicates=True)
+
+
+def test_a_message_in_flight_during_a_takeover_does_not_overtake(servers, join):
+    """The group dispatches message 1 before the takeover, and it arrives after the takeover."""
+    with contextlib.closing(Lan(2, is_replicated=False)) as lan:
+        servers.extend(lan.nodes)
+        for node in lan.nodes:
+            node.settings += f"\n{BROKER_SETTINGS}"
+        leader, other = lan.start().nodes
+        [group], [name] = groups_on(leader, "t"), names_on(other, "worker")
+        worker = join(other, V5, name, **keep(V5))
+        worker.subscribe(group, 1)
+        pool = Pool("t", [join(leader, V5, names_on(leader, "car")[0])])
+        pool.publish(1)
+        worker.await_kind(Kind.PUBLISH)  # Without a PUBACK, so the takeover requeues it.
+        lan.network.deafen(other.number, leader.number)
+        pool.publish(1)
+        worker = join(other, V5, name, **keep(V5))
+        lan.network.heal()
+        pool.work([worker])
 
 
 @pytest.mark.long
