@@ -99,7 +99,8 @@ void add_connection(ClientFacts& facts, const Connection& connection) {
     facts.is_throttled = connection.reading.rate->waiting;
   }
   facts.variables = named_values(connection);
-  if (connection.session != 0) return;
+  // A connection learns of its persistent session only after the lane has committed the CONNECT.
+  if (facts.session) return;
   facts.filters = connection.subscriptions.filters.rows();
   facts.in_flight = connection.outbound.window.in_flight();
   facts.queued = connection.outbound.waiting.size() + facts.in_flight;
