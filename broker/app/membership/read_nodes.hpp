@@ -16,8 +16,9 @@ struct ReadNodes {
   struct Member {
     Bytes state;  // "self" for the member that answers.
     std::optional<Bytes> name, version;
+    std::optional<std::size_t> lanes;  // The number that it leads.
     std::optional<std::map<Bytes, std::uint64_t>> usage;
-    NARU_WIRE_FIELDS(Member, state, name, version, usage)
+    NARU_WIRE_FIELDS(Member, state, name, version, lanes, usage)
   };
   struct Reply {
     std::vector<Member> nodes;

@@ -2,9 +2,10 @@
 #include "broker/app/membership/restored_retained.hpp"
 
 #include <future>
-#include <nlohmann/json.hpp>
 #include <thread>
 
+#include "broker/app/membership/read_nodes.hpp"
+#include "broker/calls/wire_json.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -15,15 +16,18 @@ namespace {
 bool sees_all_leaders(NodeCluster& cluster, MemberNumber peer) {
   const auto answer = std::make_shared<std::promise<Bytes>>();
   std::future<Bytes> body = answer->get_future();
-  cluster.ask(peer, {0, "GET", "/v1/nodes?local=true", {}},
+  HttpRequest request = ReadNodes::to_request();
+  set_parameter(request, "local", "true");
+  // No shard runs yet, so read_member() cannot make the call.
+  cluster.ask(peer, {0, request.method, request.target, {}},
               [answer](const std::optional<passed::Response>& response) {
                 answer->set_value(response && response->status == 200 ? response->body : Bytes{});
               });
   if (body.wait_for(Seconds{2}) != std::future_status::ready) return false;
-  const auto json = nlohmann::json::parse(body.get(), nullptr, false);
-  if (!json.contains("nodes")) return false;
+  const auto reply = decode_wire<ReadNodes::Reply>(body.get());
+  if (!reply) return false;
   std::size_t lanes = 0;
-  for (const nlohmann::json& node : json.at("nodes")) lanes += node.value("lanes", std::size_t{0});
+  for (const ReadNodes::Member& node : reply->nodes) lanes += node.lanes.value_or(0);
   return lanes == cluster::lane_count;
 }
 
