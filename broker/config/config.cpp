@@ -327,6 +327,7 @@ std::string dump(const Config& config) {
     out.append("\ncluster ").append(config.cluster.name).append("\n");
     dump_options(out, config.cluster, cluster_options());
   }
+  if (!config.backup.name.empty()) dump_sections(out, "backup", {config.backup}, backup_options());
   dump_sections(out, "stream", config.streams, stream_options());
   dump_sections(out, "connection", config.bridges, bridge_options());
   dump_sections(out, "rule", config.rules, rule_options());
@@ -352,7 +353,7 @@ std::string reference_page() {
       "byte order mark, with any "
       "line endings.\n\n"
       "`listener`, `stream`, `rule`, `alert`, `trip`, `zone`, `command_grant`, `mapping`, `sink`, "
-      "`source`, `connection` and `cluster` each start a "
+      "`source`, `connection`, `cluster` and `backup` each start a "
       "section, which ends at the next one. A key that does not belong to the current section is "
       "global. As in mosquitto, the key of a listener or a bridge that stands in the other kind of "
       "section applies to the last one above it. `include_dir DIRECTORY` reads the directory's "
@@ -382,6 +383,7 @@ std::string reference_page() {
   page.append_table("source kafka NAME", source_options());
   page.append_table("connection NAME", bridge_options());
   page.append_table("cluster NAME", cluster_options());
+  page.append_table("backup DESTINATION", backup_options());
   append_foreign_table(page.text);
   return page.text;
 }
@@ -427,6 +429,7 @@ std::string home_of_key(std::string_view key) {
   if (find_option(zone_options(), key) != nullptr) return "zone NAME";
   if (find_option(source_options(), key) != nullptr) return "source kafka NAME";
   if (find_option(mapping_options(), key) != nullptr) return "mapping NAME";
+  if (find_option(backup_options(), key) != nullptr) return "backup DESTINATION";
   return find_option(command_grant_options(), key) != nullptr ? "command_grant NAME" : "";
 }
 
@@ -436,7 +439,7 @@ std::vector<std::string_view> known_keys() {
                                         "sink",         "source",        "cluster", "port",
                                         "bind_address", "include_dir",   "plugin",  "plugin_load",
                                         "plugin_use",   "global_plugin", "alert",   "trip",
-                                        "zone",         "command_grant", "mapping"};
+                                        "zone",         "command_grant", "mapping", "backup"};
   for (const auto& row : global_options()) keys.push_back(row.spec.key);
   for (const auto& row : listener_options()) keys.push_back(row.spec.key);
   for (const auto& row : rule_options()) keys.push_back(row.spec.key);
@@ -447,6 +450,7 @@ std::vector<std::string_view> known_keys() {
   }
   for (const auto& row : source_options()) keys.push_back(row.spec.key);
   for (const auto& row : cluster_options()) keys.push_back(row.spec.key);
+  for (const auto& row : backup_options()) keys.push_back(row.spec.key);
   for (const auto& row : alert_options()) keys.push_back(row.spec.key);
   for (const auto& row : trip_options()) keys.push_back(row.spec.key);
   for (const auto& row : zone_options()) keys.push_back(row.spec.key);

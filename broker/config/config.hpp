@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/config/alert_config.hpp"
+#include "broker/config/backup_config.hpp"
 #include "broker/config/bridge_config.hpp"
 #include "broker/config/cluster_config.hpp"
 #include "broker/config/command_config.hpp"
@@ -112,6 +113,7 @@ struct Config : AccessConfig,
   std::vector<SourceConfig> sources;
   std::vector<BridgeConfig> bridges;
   ClusterConfig cluster;
+  BackupConfig backup;
   KeyPlaces places;  // Of global keys.
   bool operator==(const Config&) const = default;
 };

@@ -101,6 +101,9 @@ bool ConfigReader::open_section(const Line& line) {
   } else if (line.key == "cluster") {
     open_named(line, Section::cluster, clusters_, cluster_options());
     clusters_.back().places.by_key["cluster"] = line.place;
+  } else if (line.key == "backup") {
+    open_named(line, Section::backup, backups_, backup_options());
+    backups_.back().places.by_key["backup"] = line.place;
   } else if (line.key == "sink") {
     open_sink(line);
   } else if (line.key == "source") {
@@ -155,7 +158,8 @@ void ConfigReader::open_named(const Line& line, Section section, std::vector<Nam
     return error(line.place, std::move(fault));
   }
   std::string title{line.key};
-  if (section != Section::cluster) title.append(" ").append(name);  // There is one.
+  const bool is_single = section == Section::cluster || section == Section::backup;
+  if (!is_single) title.append(" ").append(name);
   const auto [before, added] = sections_.emplace(title, line.place);
   if (!added) {
     error(line.place, in_quotes(title) + " is already defined in " + in_words(before->second));
@@ -311,6 +315,7 @@ bool ConfigReader::set_in_section(const Line& line, OpenSection& section) {
     case Section::bridge:
       return set_in_named(line, config().bridges[index], bridge_options(), section);
     case Section::cluster: return set_in_named(line, clusters_[index], cluster_options(), section);
+    case Section::backup: return set_in_named(line, backups_[index], backup_options(), section);
     case Section::sink: {
       SinkConfig& one = config().sinks[index];
       return set_in_named(line, one, kind_of(one).options, section);
@@ -396,6 +401,10 @@ ConfigOutcome ConfigReader::finish() && {
     add_faults(clusters_.front(), "cluster");
     std::ranges::move(notices_of_cluster(clusters_.front()), std::back_inserter(outcome_.problems));
     config().cluster = std::move(clusters_.front());
+  }
+  if (!backups_.empty()) {
+    add_faults(backups_.front(), "backup");
+    config().backup = std::move(backups_.front());
   }
   for (const ConfigFault& fault : complete(config())) {
     error(fault.place.line != 0 ? fault.place : place_of(fault.at), fault.text);

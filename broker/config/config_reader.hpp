@@ -39,6 +39,7 @@ class ConfigReader {
     stream,
     bridge,
     cluster,
+    backup,
     sink,
     source,
     alert,
@@ -102,6 +103,7 @@ class ConfigReader {
   PluginLines plugins_;
   unsigned depth_ = 0;
   std::vector<ClusterConfig> clusters_;  // All but the first are errors.
+  std::vector<BackupConfig> backups_;    // The same.
   ListenerConfig default_listener_ = default_listener();
   std::map<std::string, Place> seen_;          // Global keys that were set, and where.
   std::map<std::string, Place> default_seen_;  // The same before the first section.

@@ -102,6 +102,9 @@ Config merge_reloadable(const Config& in_force, const Config& wanted,
   if (next.cluster != wanted.cluster) {
     notices.push_back("the cluster section has changed: restart narud to apply it");
   }
+  if (next.backup != wanted.backup) {
+    notices.push_back("the backup section has changed: restart narud to apply it");
+  }
   if (next.sources != wanted.sources) {
     notices.push_back("sources have changed: restart narud to apply them");
   }

@@ -4,19 +4,17 @@
 // URL, so its bytes do not pass through the node.
 #include "broker/firmware/firmware_store.hpp"
 #include "broker/net/aws/aws_documents.hpp"
-#include "broker/net/aws/credential_chain.hpp"
+#include "broker/net/aws/s3_client.hpp"
 #include "broker/text/percent.hpp"
 
 namespace naru::broker {
 namespace {
 
-constexpr Seconds presigned_lifetime{300}, bucket_timeout{30};
-constexpr int bucket_attempts = 3;
+constexpr Seconds presigned_lifetime{300};
 
 class BucketStore final : public FirmwareStore {
  public:
-  BucketStore(HttpUrl url, AwsAccess access)
-      : url_(std::move(url)), region_(access.region), credentials_(std::move(access), cancelled_) {}
+  explicit BucketStore(std::unique_ptr<S3Client> client) : client_(std::move(client)) {}
 
   std::size_t part_bytes() const override { return std::size_t{5} << 20; }  // S3's minimum.
   Result<std::shared_ptr<Upload>> begin(const Bytes& key, std::uint64_t size) override;
@@ -25,29 +23,21 @@ class BucketStore final : public FirmwareStore {
     return reply ? Result<void>{} : reply.error();
   }
   Result<Location> locate(const Bytes& key, BytesView method) override {
-    const WallMillis now = SystemClock{}.wall();
-    const auto credentials = credentials_.get(now);
-    if (!credentials) return credentials.error();
-    return Location{{},
-                    presign_url(method, url_of(key, {}), *credentials, {region_, "s3", now},
-                                presigned_lifetime)};
+    Result<Bytes> url = client_->presign(method, key, presigned_lifetime);
+    if (!url) return url.error();
+    return Location{{}, std::move(*url)};
   }
-  void cancel() override { cancelled_.cancel(); }
+  void cancel() override { client_->cancel(); }
 
-  // Fails unless the server accepts the request.
   Result<HttpReply> perform(BytesView method, const Bytes& key, const Bytes& query,
-                            BytesView body = {});
+                            BytesView body = {}) {
+    Result<HttpReply> reply = client_->perform(method, key, query, body);
+    if (reply) return reply;
+    return Error{Errc::unavailable, "firmware_bucket: " + reply.error().text};
+  }
 
  private:
-  HttpUrl url_of(const Bytes& key, Bytes query) const {
-    return url_.below('/' + percent_encode(key), std::move(query));
-  }
-
-  const HttpUrl url_;
-  const Bytes region_;
-  Cancellation cancelled_;
-  AwsCredentialCache credentials_;
-  HttpSession http_{{bucket_timeout}, cancelled_};
+  const std::unique_ptr<S3Client> client_;
 };
 
 class MultipartUpload final : public FirmwareStore::Upload {
@@ -78,25 +68,6 @@ class MultipartUpload final : public FirmwareStore::Upload {
   Bytes listing_;
 };
 
-Result<HttpReply> BucketStore::perform(BytesView method, const Bytes& key, const Bytes& query,
-                                       BytesView body) {
-  HttpReply reply;
-  for (int attempt = 0; attempt < bucket_attempts; ++attempt) {
-    const WallMillis now = SystemClock{}.wall();
-    const auto credentials = credentials_.get(now);
-    if (!credentials)
-      return Error{Errc::unavailable, "firmware_bucket: " + credentials.error().text};
-    HttpCall call{method, url_of(key, query), {{"Content-Type", "application/octet-stream"}}, body};
-    sign_request(call, *credentials, {region_, "s3", now});
-    reply = http_.perform(std::move(call));
-    // The completion of an upload can report its failure with status 200.
-    if (reply.is_success() && parse_aws_error(reply.body).code.empty()) return reply;
-    if (reply.status == 403) credentials_.doubt();
-    if (reply.status >= 300 && reply.status < 500) break;
-  }
-  return Error{Errc::unavailable, "firmware_bucket: " + describe_aws_reply(reply)};
-}
-
 Result<std::shared_ptr<FirmwareStore::Upload>> BucketStore::begin(const Bytes& key,
                                                                   std::uint64_t /*size*/) {
   const auto reply = perform("POST", key, "uploads=");
@@ -110,11 +81,9 @@ Result<std::shared_ptr<FirmwareStore::Upload>> BucketStore::begin(const Bytes& k
 
 Result<std::shared_ptr<FirmwareStore>> open_bucket_store(const Bytes& bucket, const Bytes& endpoint,
                                                          AwsAccess access) {
-  const auto server =
-      HttpUrl::parse(endpoint.empty() ? aws_endpoint("s3", access.region) : endpoint);
-  if (!server) return server.error();
-  return std::shared_ptr<FirmwareStore>{std::make_shared<BucketStore>(
-      s3_bucket_url(*server, bucket, endpoint.empty()), std::move(access))};
+  auto client = S3Client::open(bucket, endpoint, std::move(access));
+  if (!client) return client.error();
+  return std::shared_ptr<FirmwareStore>{std::make_shared<BucketStore>(std::move(*client))};
 }
 
 }  // namespace naru::broker

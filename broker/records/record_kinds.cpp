@@ -13,6 +13,7 @@ namespace {
 constexpr auto record_kinds = std::to_array<RecordKind>({
     {"$acl", RecordKind::Copy::disk},
     {"$alert", RecordKind::Copy::disk},
+    {"$backup", RecordKind::Copy::memory, feature::scheduled_backups},
     {"$ban", RecordKind::Copy::disk},
     {"$firmware", RecordKind::Copy::memory},
     {"$identity", RecordKind::Copy::memory},

@@ -25,5 +25,6 @@ inline constexpr Feature late_uploads{6, "noting when late reports were received
 inline constexpr Feature spared_sessions{6, "connecting beside a persistent session"};
 inline constexpr Feature join_tokens{6, "joining with a token"};
 inline constexpr Feature node_firmware{6, "keeping firmware on the nodes of a cluster"};
+inline constexpr Feature scheduled_backups{6, "the section backup"};
 
 }  // namespace naru::feature

@@ -11,8 +11,6 @@ namespace naru::storage {
 
 namespace {
 
-constexpr const char* draft_suffix = ".new";
-
 // Writes the content, syncs and closes. Returns false with errno set.
 bool write_and_sync(int fd, BytesView content) {
   if (fd < 0) return false;
@@ -29,6 +27,11 @@ bool write_and_sync(int fd, BytesView content) {
 }
 
 }  // namespace
+
+Result<void> sync_directory(const std::string& path) {
+  if (write_and_sync(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC), {})) return {};
+  return Error{Errc::io, "cannot sync " + path + ": " + std::strerror(errno)};
+}
 
 Result<void> write_synced_file(const std::string& path, BytesView content, unsigned mode) {
   const std::string draft = path + draft_suffix;

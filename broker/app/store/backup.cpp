@@ -124,7 +124,7 @@ Result<void> copy_retained_messages(const storage::KvStore& from, const std::str
 }
 
 Result<BackupFacts> restore_backup(const std::string& backup, const std::string& data,
-                                   bool holds_commands) {
+                                   const RestoreTerms& terms) {
   const fs::path from{backup};
   const fs::path to{data};
   std::error_code error;
@@ -148,7 +148,7 @@ Result<BackupFacts> restore_backup(const std::string& backup, const std::string&
     auto step = check_files(from / store_folder, *files);
     if (step) step = copy_files(from / store_folder, store, *files);
     if (step) step = copy_cluster(from, to);
-    if (!step || !holds_commands) return step;
+    if (!step || !terms.holds_commands) return step;
     const auto rows = open_restored_store(store);
     if (!rows) return rows.error();
     const auto held =

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <string>
 
+#include "broker/start/restore_terms.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/result.hpp"
 #include "storage/kv/rocks_kv.hpp"
@@ -42,7 +43,7 @@ Result<BackupFacts> take_backup(storage::RocksKv& store, const std::string& data
 // format (Errc::newer), and a backup that lacks files or whose files differ from their checksums.
 // After an error nothing is in the data directory.
 Result<BackupFacts> restore_backup(const std::string& backup, const std::string& data,
-                                   bool holds_commands);
+                                   const RestoreTerms& terms);
 
 // Opens or creates a store on which no node runs, for a RestoredStore.
 Result<std::unique_ptr<storage::RocksKv>> open_restored_store(const std::string& directory);

@@ -103,7 +103,8 @@ BackupFacts ClusterManifest::facts(const std::string& directory) const {
   return all;
 }
 
-Result<BackupFacts> restore_cluster(const std::string& backup, const std::string& data) {
+Result<BackupFacts> restore_cluster(const std::string& backup, const std::string& data,
+                                    const RestoreTerms& /*terms*/) {
   constexpr std::size_t manifest_bytes_max = std::size_t{64} << 20;
   const std::filesystem::path from{backup};
   const auto text = read_text(from / cluster_manifest_name, manifest_bytes_max);

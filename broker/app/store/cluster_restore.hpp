@@ -35,6 +35,7 @@ struct ClusterManifest {
 };
 
 // Holds the open commands. After an error the data directory is as it was.
-Result<BackupFacts> restore_cluster(const std::string& backup, const std::string& data);
+Result<BackupFacts> restore_cluster(const std::string& backup, const std::string& data,
+                                    const RestoreTerms& terms);
 
 }  // namespace naru::broker

@@ -94,6 +94,19 @@ Bytes parse_upload_id(BytesView body) {
   return document.document_element().child_value("UploadId");
 }
 
+std::optional<ObjectListing> parse_object_listing(BytesView body) {
+  pugi::xml_document document;
+  if (!document.load_buffer(body.data(), body.size())) return std::nullopt;
+  const pugi::xml_node result = document.child("ListBucketResult");
+  if (result.empty()) return std::nullopt;
+  ObjectListing listing{{}, result.child_value("NextContinuationToken")};
+  for (const pugi::xml_node each : result.children("Contents"))
+    listing.keys.emplace_back(each.child_value("Key"));
+  for (const pugi::xml_node each : result.children("CommonPrefixes"))
+    listing.keys.emplace_back(each.child_value("Prefix"));
+  return listing;
+}
+
 // AWS prefers the bucket in the host name, but its certificates do not cover a name with dots.
 HttpUrl s3_bucket_url(HttpUrl server, const Bytes& bucket, bool is_amazon) {
   if (!is_amazon || bucket.find('.') != Bytes::npos) return server.below('/' + bucket);

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 
 #include "broker/net/aws/sigv4.hpp"
 
@@ -31,6 +32,12 @@ Bytes describe_aws_reply(const HttpReply& reply);
 
 // Reads the XML response to CreateMultipartUpload. Returns an empty string if it has no id.
 Bytes parse_upload_id(BytesView body);
+struct ObjectListing {
+  std::vector<Bytes> keys;  // With the common prefixes.
+  Bytes continuation;       // Empty on the last page.
+};
+// Reads the XML response to ListObjectsV2.
+std::optional<ObjectListing> parse_object_listing(BytesView body);
 // Returns the URL of a bucket on a server.
 HttpUrl s3_bucket_url(HttpUrl server, const Bytes& bucket, bool is_amazon);
 

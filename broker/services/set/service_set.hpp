@@ -12,7 +12,9 @@
 namespace naru::broker {
 
 class AuditLog;
+class BackupSchedule;
 class CampaignRunner;
+class DecisionShipper;
 class DeviceRegistry;
 class FirmwareFiles;
 class MetricHistory;
@@ -27,6 +29,8 @@ struct ServiceSet {
   const LocalConnect* connect = nullptr;
   const DeviceRegistry* registry = nullptr;  // Null without a device CA.
   FirmwareFiles* firmware = nullptr;         // Null without firmware_url.
+  BackupSchedule* backups = nullptr;         // Null without the section `backup`.
+  DecisionShipper* decisions = nullptr;      // Null unless that section has a key.
 };
 
 }  // namespace naru::broker

@@ -2,10 +2,10 @@
 #include "broker/sink/s3/s3_bucket.hpp"
 
 #include "broker/net/aws/aws_documents.hpp"
+#include "broker/net/aws/s3_client.hpp"
 #include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"
 #include "broker/text/percent.hpp"
-#include "storage/base/base64.hpp"
 
 namespace naru::broker {
 namespace {
@@ -25,13 +25,6 @@ HttpHeaders encryption_headers(ServiceSetup& setup) {
   if (!method.empty()) headers.emplace_back("x-amz-server-side-encryption", method);
   if (!key.empty()) headers.emplace_back("x-amz-server-side-encryption-aws-kms-key-id", key);
   return headers;
-}
-
-// Amazon S3 requires a checksum under Object Lock. More compatible servers know MD5 than SHA-256.
-std::pair<Bytes, Bytes> checksum_header(BytesView body) {
-  const Bytes digest = md5(body);
-  if (digest.empty()) return {"x-amz-checksum-sha256", encode_base64(sha256(body))};
-  return {"Content-MD5", encode_base64(digest)};
 }
 
 }  // namespace
@@ -70,7 +63,7 @@ HttpReply S3Bucket::put_if(HttpTransport& http, BytesView key, BytesView etag, B
                            std::size_t records) const {
   HttpHeaders headers = {{"Content-Type", "application/octet-stream"},
                          {Bytes{records_metadata}, std::to_string(records)},
-                         checksum_header(body)};
+                         s3_checksum_header(body)};
   headers.insert(headers.end(), encryption_.begin(), encryption_.end());
   headers.emplace_back(etag.empty() ? "If-None-Match" : "If-Match", etag.empty() ? "*" : etag);
   return http.perform({"PUT", url_of(key), std::move(headers), body});

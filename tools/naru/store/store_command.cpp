@@ -87,7 +87,7 @@ void warn_unless_service_uses(const std::string& data) {
 
 Outcome run_restore(const Invocation& invocation, const StoreOptions& options) {
   const auto restored =
-      broker::restore_backup(options.directory, options.data, options.holds_commands);
+      broker::restore_backup(options.directory, options.data, {options.holds_commands});
   if (!restored) return restored.error();
   print_leaves(Json{{"data", options.data},
                     {"node", restored->node},
@@ -113,7 +113,7 @@ Outcome run_restore(const Invocation& invocation, const StoreOptions& options) {
 }
 
 Outcome run_cluster_restore(const Invocation& invocation, const StoreOptions& options) {
-  const auto restored = broker::restore_cluster(options.directory, options.data);
+  const auto restored = broker::restore_cluster(options.directory, options.data, {});
   if (!restored) return restored.error();
   print_leaves(Json{{"data", options.data},
                     {"version", restored->version},
