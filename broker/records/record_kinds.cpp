@@ -20,6 +20,7 @@ constexpr auto record_kinds = std::to_array<RecordKind>({
     {"$join", RecordKind::Copy::memory, feature::join_tokens},
     {"$logout", RecordKind::Copy::memory, feature::logouts},
     {"$mapping", RecordKind::Copy::disk},
+    {"$restore", RecordKind::Copy::memory},
     {"$rule", RecordKind::Copy::disk},
     {"$setting", RecordKind::Copy::disk},
     {"$sink", RecordKind::Copy::disk},

@@ -10,6 +10,7 @@
 #include "broker/net/http/no_throw.hpp"
 #include "broker/records/mirror_calls.hpp"
 #include "broker/session/leader/record_set.hpp"
+#include "broker/start/restore_terms.hpp"
 
 namespace naru::broker {
 namespace {
@@ -31,6 +32,15 @@ std::uint64_t merge_changes(ChangesPage& page, RecordMirror::Records& records) {
   const bool has_more = page.records.size() == ReadRecordChanges::page_records ||
                         (page.more.has_value() && !page.records.empty());
   return has_more ? page.records.back().version : page.newest;
+}
+
+// A restore undoes changes without listing them, so a copy from before it is worthless.
+bool has_new_restore(const RecordMirror::Records& fetched, const RecordMirror::Records& known) {
+  bool is_new = false;
+  storage::each_definition(fetched, restore_kind, [&](const Bytes& name, const Bytes& json) {
+    is_new |= !json.empty() && !known.contains(storage::definition_key(restore_kind, name));
+  });
+  return is_new;
 }
 
 // The handler checks the leadership itself. A tenure would begin too late: publishes await the
@@ -134,8 +144,10 @@ awaitable<bool> RecordMirror::copy() {
     const bool is_whole = copies != 0, has_news = is_whole || since != base_version;
     // A concurrent refresh may have got further.
     const bool is_overtaken = version_ != base_version && version_ >= newest;
-    if (newest == since && (is_overtaken || !has_news || newest == 0 ||
-                            count_after(fetched, is_whole) == page->count)) {
+    const bool is_undone = !is_whole && base_version != 0 && has_new_restore(fetched, all_);
+    if (newest == since && !is_undone &&
+        (is_overtaken || !has_news || newest == 0 ||
+         count_after(fetched, is_whole) == page->count)) {
       if (!is_overtaken && (has_news || !records_)) {
         version_ = newest;
         merge(std::move(fetched), is_whole);

@@ -55,11 +55,11 @@ Result<void> ClusterMerge::take(std::size_t index, const storage::KvStore& rows)
   return store_.take_lanes(source);
 }
 
-Result<std::uint64_t> ClusterMerge::finish(const storage::NodeRow& node) {
+Result<void> ClusterMerge::finish(const storage::NodeRow& node) {
   const storage::TimeRow time{copies_[leading_].store_time, copies_[leading_].taken_at};
   store_.put_meta(storage::node_key, storage::encode_row(node));
   store_.put_meta(storage::time_key, storage::encode_row(time));
-  return store_.hold_open_commands(time.wall);
+  return store_.commit();
 }
 
 }  // namespace naru::broker

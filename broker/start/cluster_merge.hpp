@@ -28,9 +28,8 @@ class ClusterMerge {
 
   // Call it for each copy, with its index and its rows.
   Result<void> take(std::size_t index, const storage::KvStore& rows);
-  // The node's incarnation must be at least the highest term of any lane. Holds the open commands
-  // and campaigns, syncs everything, and returns the number of both.
-  Result<std::uint64_t> finish(const storage::NodeRow& node);
+  // The node's incarnation must be at least the highest term of any lane. Syncs everything.
+  Result<void> finish(const storage::NodeRow& node);
 
  private:
   Result<void> take_meta(std::size_t index, const storage::KvStore& rows);

@@ -8,6 +8,7 @@
 #include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/session/context/planted_fault.hpp"
 #include "broker/session/leader/lane_commands.hpp"
+#include "broker/session/leader/record_set.hpp"
 #include "broker/session/leader/rollback_holds.hpp"
 #include "broker/session/leader/spool.hpp"
 #include "broker/shard/device_row_check.hpp"
@@ -72,6 +73,20 @@ void hold_commands(const RecoveryTarget& target, WallMillis now, storage::Batch&
   first_rows.append(unit.rows);
 }
 
+void record_loss(const RecoveryTarget& target, RestoreRecord loss, WallMillis now,
+                 storage::Batch& first_rows) {
+  const LaneId id = cluster::lane_of(RecordSet::key);
+  if (!target.leads(id)) return;
+  LaneState& lane = target.lane(id);
+  loss.until = std::max({loss.from, loss.until, now});
+  for (const storage::ConsumerPut& row : add_restore_record(lane.records(), std::move(loss))) {
+    lane.load_consumer(row.stream, row.consumer, row.cursor);
+    storage::CommitUnit unit;
+    storage::write_record({{.lane = id}, row}, unit);
+    first_rows.append(unit.rows);
+  }
+}
+
 }  // namespace
 
 Result<RecoveredLanes> recover_lanes(const storage::KvStore& store, const RecoveringNode& node,
@@ -95,6 +110,7 @@ Result<RecoveredLanes> recover_lanes(const storage::KvStore& store, const Recove
       node.shards.front()->settings().planted != PlantedFault::reuse_lost_offsets;
   if (lanes.has_skipped_offsets) skip_offsets(target, last.rollback, now, first_rows);
   if (has_only_copy && !node.hold_request.empty()) hold_commands(target, now, first_rows);
+  if (has_only_copy && node.loss) record_loss(target, *node.loss, now, first_rows);
   return lanes;
 }
 

@@ -10,11 +10,13 @@
 
 #include <atomic>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "broker/replication/apply/replica_recovery.hpp"
 #include "broker/shard/shard_core.hpp"
+#include "broker/start/restore_record.hpp"
 #include "broker/start/start_decision.hpp"
 
 namespace naru::broker {
@@ -30,6 +32,7 @@ struct RecoveringNode {
   bool drops_retained = false;          // The stored retained messages are erased, not loaded.
   // The path of the file that asks to hold the open commands and campaigns, if it exists.
   std::string hold_request;
+  std::optional<RestoreRecord> loss{};  // Set if the store lacks acknowledged writes.
 };
 
 struct RecoveredLanes {

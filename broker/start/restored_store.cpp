@@ -178,21 +178,9 @@ Result<std::uint64_t> RestoredStore::hold_open_commands(WallMillis backup_at) {
   return count;
 }
 
-Result<std::uint64_t> hold_commands_of_node(storage::KvStore& store, bool is_member,
-                                            WallMillis backup_at) {
+Result<std::uint64_t> hold_commands_of_node(storage::KvStore& store, WallMillis backup_at) {
   auto node = storage::next_incarnation(store, 0);
   if (!node) return node.error();
-  if (node->has_raft_logs()) {
-    return Error{
-        Errc::invalid,
-        "this is the backup of one replica, whose commands the other replicas decide; "
-        "--hold-commands cannot apply. To hold them, restore a backup from naru cluster backup"};
-  }
-  if (is_member && node->format_version() < stored_since::command_holds) {
-    return Error{Errc::invalid,
-                 "--hold-commands needs a backup from a cluster with format version " +
-                     std::to_string(stored_since::command_holds)};
-  }
   node->raise_format(stored_since::command_holds);
   RestoredStore restored{store};
   restored.put_meta(storage::node_key, storage::encode_row(*node));

@@ -32,6 +32,7 @@ class RestoredStore {
   Result<void> take_lanes(const Source& source);
   Result<void> take_all_retained(const Source& source);
   void put_meta(BytesView key, BytesView value) { batch_.put(storage::Family::meta, key, value); }
+  Result<void> commit();  // Syncs everything.
   // Holds unfinished campaigns too. Syncs everything, and returns the number of both.
   Result<std::uint64_t> hold_open_commands(WallMillis backup_at);
 
@@ -44,7 +45,6 @@ class RestoredStore {
   bool take_retained(const Source& source, BytesView topic, BytesView value);
   Result<std::uint64_t> hold_campaigns();
   void write(const storage::Record& record);
-  Result<void> commit();
 
   storage::KvStore& store_;
   storage::Batch batch_;
@@ -53,8 +53,8 @@ class RestoredStore {
       lenders_;  // From the current source's journal numbers to the new ones.
 };
 
-// For the restore of one store. Refuses a store whose cluster would not know of the marks.
-Result<std::uint64_t> hold_commands_of_node(storage::KvStore& store, bool is_member,
-                                            WallMillis backup_at);
+// Holds the open commands and campaigns, and raises the store's format to one that has such marks.
+// REQUIRES: the store has no Raft logs, and any cluster of it has that format.
+Result<std::uint64_t> hold_commands_of_node(storage::KvStore& store, WallMillis backup_at);
 
 }  // namespace naru::broker

@@ -19,6 +19,8 @@ inline constexpr HistoryWarning thinned_warning{
     "the result is thinned; for every point, raise points or choose a shorter range of time"};
 inline constexpr HistoryWarning expired_warning{
     "expired", "retention may have deleted records of this range of time"};
+inline constexpr HistoryWarning lost_warning{
+    "lost", "the result is cut: a restore has lost the records of a part of this range of time"};
 inline constexpr HistoryWarning no_stream_warning{
     "no_stream",
     "no stream has records of this device; check its id, and that a rule writes its reports to a "
@@ -37,11 +39,13 @@ inline constexpr HistoryWarning odometer_warning{
 
 struct HistoryWarnings {
   bool is_expired = false, is_undated = false, omits_quotes = false, lacks_stream = false;
+  bool overlaps_loss = false;
 
   std::vector<HistoryWarning> list() const {
     std::vector<HistoryWarning> warnings;
     if (lacks_stream) warnings.push_back(no_stream_warning);
     if (is_expired) warnings.push_back(expired_warning);
+    if (overlaps_loss) warnings.push_back(lost_warning);
     if (is_undated) warnings.push_back(undated_warning);
     if (omits_quotes) warnings.push_back(quotes_warning);
     return warnings;

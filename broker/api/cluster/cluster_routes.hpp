@@ -26,6 +26,10 @@ Answer balance_clients(Call call);
 Answer get_store(Call call);
 Answer post_backup(Call call);
 Answer answer_backup_peer(Call call);
+Answer acknowledge_restore(Call call);
+
+// Returns an empty string unless a restore waits for acknowledge_restore().
+Bytes restore_problem(const Call& call);
 
 // Returns false while this node is drained, is a witness, or is cut off from its cluster.
 bool accepts_clients(Control& control);

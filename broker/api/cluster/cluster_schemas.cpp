@@ -247,8 +247,12 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::cluster_sche
     directory!str Its path
     taken_at!int Its time
     deleted:[str] With `keep`, the paths of the backups that were deleted
+    warnings:[str] The firmware files that it lacks
     files!int The number of its files
     bytes!int Its size)"},
+  {"RestoreAcknowledged", "The status no longer reports the changes that a restore may have undone", R"(
+    acknowledged!bool False if there was nothing to acknowledge
+    missing:[int])"},
   {"EntryRequest", "A change of the record set", R"(
     value!any At most 4,096 bytes of JSON)"},
   {"Entry", "A record of the record set", R"(

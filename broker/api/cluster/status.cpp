@@ -134,6 +134,8 @@ Answer get_status(Call call) {
   NodeFacts facts = call.control->facts();
   auto naming = name_memory_users(call.control, &facts);
   co_await std::move(naming);
+  if (Bytes problem = restore_problem(call); !problem.empty())
+    facts.problems.push_back(std::move(problem));
   Json status = status_json(facts, call.control->shards(), total, lanes);
   auto bridging = bridges_json(call.control, facts.bridges);
   Json bridges = co_await std::move(bridging);

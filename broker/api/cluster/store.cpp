@@ -1,9 +1,14 @@
 // /v1/store: what the store holds, and copies of it.
 
+#include <filesystem>
+
 #include <nlohmann/json.hpp>
 
 #include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/calls/control.hpp"
+#include "broker/firmware/firmware_folder.hpp"
+#include "broker/records/record_mirror.hpp"
+#include "broker/services/firmware/firmware_catalogue.hpp"
 #include "broker/services/streams/disk_users.hpp"
 #include "storage/base/log.hpp"
 #include "storage/tables/lane_data.hpp"
@@ -53,6 +58,22 @@ awaitable<Result<BackupTold>> begin_taking(Control* control, std::string directo
   return control->backup(std::move(directory));
 }
 
+// A node of a cluster can still be copying a file, and a witness has none.
+std::vector<Bytes> describe_omitted_firmware(const storage::Definitions& records,
+                                             const std::filesystem::path& backup) {
+  std::vector<Bytes> warnings;
+  std::error_code ignored;
+  if (!std::filesystem::exists(backup / firmware_folder, ignored)) return warnings;  // A bucket.
+  for (const FirmwareFile& file : firmware_files_in(records)) {
+    if (file.key.empty() || std::filesystem::exists(backup / firmware_folder / file.key, ignored))
+      continue;
+    warnings.push_back("the backup lacks firmware " + file.name + ' ' + file.version +
+                       ", because this node does not have the file; back up on a node that has "
+                       "it, or run naru firmware add after a restore");
+  }
+  return warnings;
+}
+
 }  // namespace
 
 // GET /v1/store
@@ -100,6 +121,14 @@ Answer post_backup(Call call) {
   for (const std::string& each : told->deleted)
     log(Severity::notice, "backup_deleted", {{"directory", each}});
   if (*keep != 0) json["deleted"] = told->deleted;
+  if (call.mirror == nullptr || !call.mirror->records()) co_return reply(json, 201);
+  const auto warnings = std::make_shared<std::vector<Bytes>>();
+  auto checking = call.control->read([warnings, records = call.mirror->records(),
+                                      path = told->directory](const storage::KvStore&) {
+    *warnings = describe_omitted_firmware(*records, path);
+  });
+  co_await std::move(checking);
+  if (!warnings->empty()) json["warnings"] = *warnings;
   co_return reply(json, 201);
 }
 

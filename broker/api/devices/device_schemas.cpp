@@ -5,7 +5,7 @@
 const std::initializer_list<naru::broker::BodySchema> naru::broker::device_schemas{
   {"SignalHistory", "A device's signals", R"(
     signals!{[[any]]} For each signal, pairs of a time of measurement and a value
-    warnings:[str] Present if records may have expired, or some times may be late
+    warnings:[str] Present if records may have expired or are lost, or some times may be late
     thinned!bool Whether values between the peaks were left out
     truncated!bool Whether a part of the range or some signals were not read)"},
   {"TrackProperties", "The times of a track", R"(
@@ -15,7 +15,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::device_schem
     truncated!bool Whether a part of the range was not read)"},
   {"Track", "A device's positions, as a GeoJSON Feature with a LineString", R"(
     type!GeoJsonType
-    warnings:[str] Present if records may have expired, or some times may be late
+    warnings:[str] Present if records may have expired or are lost, or some times may be late
     geometry!Geometry
     properties!TrackProperties)"},
   {"TagsRequest", "A change of tags", R"(

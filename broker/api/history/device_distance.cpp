@@ -4,6 +4,7 @@
 // reader thread in short steps. If the distance stays open, and the search may have missed a late
 // report, it is repeated through all later records.
 #include "broker/api/history/history_routes.hpp"
+#include "broker/api/history/lost_times.hpp"
 #include "broker/api/history/sample_search.hpp"
 #include "broker/calls/ask.hpp"
 #include "broker/fleet/alert/watch_rows.hpp"
@@ -52,7 +53,8 @@ Result<DistancePlan> plan_distance(ShardCore& core, DistanceQuery query, BytesVi
   };
   query.tags_row = copy_row(DeviceRowKind::tags);
   query.tag_history_row = copy_row(DeviceRowKind::tag_history);
-  query.erased = committed_erased_times(table, query.device);
+  const MeasurementTimes erased = committed_erased_times(table, query.device);
+  for (const TimeSpan& span : erased.spans()) query.erased.add(span);
   const bool has_state = table.find({DeviceRowKind::state, query.device}) != nullptr;
   return DistancePlan{std::move(query), *trip != nullptr, has_state};
 }
@@ -134,6 +136,9 @@ Answer get_device_distance(Call call) {
   query.device = search->device;
   query.range = {search->times.from, search->times.to};
   query.now = now;
+  const Result<MeasurementTimes> lost = co_await find_lost_times(call.mirror);
+  if (!lost) co_return refuse(lost.error());
+  query.erased = *lost;  // The way between the reports around such a time cannot be dated.
   Question<Result<DistancePlan>> question =
       [query, name = text_parameter(call.request.query, "trip")](ShardCore& core) {
         return plan_distance(core, query, name);
@@ -150,6 +155,7 @@ Answer get_device_distance(Call call) {
     if (repeated) answer = std::move(repeated);  // The first bounds hold without later reports.
   }
   if (!answer) co_return refuse(answer.error());
+  search->findings->overlaps_loss = lost->overlaps(query.range.from, query.range.to);
   std::vector<HistoryWarning> warnings = search->findings->list();
   if (answer->is_odometer_behind) warnings.push_back(odometer_warning);
   Bytes body = distance_json(plan->query, plan->is_defined, *answer);

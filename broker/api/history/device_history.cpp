@@ -2,6 +2,7 @@
 //
 // /v1/devices/DEVICE/history, track, events and trips: what the streams hold about one device.
 #include "broker/api/history/history_routes.hpp"
+#include "broker/api/history/lost_times.hpp"
 #include "broker/api/history/sample_search.hpp"
 #include "broker/calls/ask.hpp"
 #include "broker/fleet/alert/open_trip.hpp"
@@ -138,7 +139,10 @@ Answer list_device_log(Call call, const DeviceLog* log) {
       call.control, call.control->shard_of(device), std::move(question));
   const auto page = std::make_shared<DeviceLogPage>(*log, *times, *limit);
   Bytes next = "null";
+  const Result<MeasurementTimes> lost = co_await find_lost_times(call.mirror);
+  if (!lost) co_return refuse(lost.error());
   HistoryWarnings warnings;
+  warnings.overlaps_loss = !after && lost->overlaps(times->from, times->to);  // On the first page.
   if (scan) {
     scan->next = after.value_or(0);
     scan->may_be_trimmed &= scan->next < scan->first;  // Or else an earlier page has warned.
@@ -168,6 +172,18 @@ Answer list_device_log(Call call, const DeviceLog* log) {
   co_return HttpResponse{200, with_history_warnings(body.finish(), warnings.list()), {}};
 }
 
+// Returns false if the time has ended before the search. Completes the search's warnings.
+awaitable<Result<bool>> search_range(Call call, SampleSearch search) {
+  const Result<MeasurementTimes> lost = co_await find_lost_times(call.mirror);
+  if (!lost) co_return lost.error();
+  auto searching =
+      search_samples(call.control, search, Patience{call.request, device_scan_seconds});
+  Result<bool> is_complete = co_await std::move(searching);
+  search.findings->lacks_stream = !search.findings->has_stream;
+  search.findings->overlaps_loss = lost->overlaps(search.times.from, search.times.to);
+  co_return is_complete;
+}
+
 }  // namespace
 
 // GET /v1/devices/DEVICE/history?signals=&from=&to=&order=&points=&stream=&exhaustive=
@@ -184,11 +200,8 @@ Answer get_device_history(Call call) {
 
   const auto history = std::make_shared<SignalHistory>(*names, static_cast<std::size_t>(*points));
   search->take_each([history](const TimedSample& sample) { history->add(sample); });
-  auto searching =
-      search_samples(call.control, *search, Patience{call.request, device_scan_seconds});
-  const Result<bool> is_complete = co_await std::move(searching);
+  const Result<bool> is_complete = co_await search_range(call, *search);
   if (!is_complete) co_return refuse(is_complete.error());
-  search->findings->lacks_stream = !search->findings->has_stream;
   // On the reader thread, because thinning would stall shard 0.
   std::function<Bytes(const storage::KvStore&)> finish = [=](const storage::KvStore&) {
     return history->finish(order == "desc", !*is_complete);
@@ -215,11 +228,8 @@ Answer get_device_track(Call call) {
   const Bytes device = search->device;
   const auto builder = std::make_shared<TrackBuilder>();
   search->take_each([builder](const TimedSample& sample) { builder->add(sample); });
-  auto searching =
-      search_samples(call.control, *search, Patience{call.request, device_scan_seconds});
-  const Result<bool> is_complete = co_await std::move(searching);
+  const Result<bool> is_complete = co_await search_range(call, *search);
   if (!is_complete) co_return refuse(is_complete.error());
-  search->findings->lacks_stream = !search->findings->has_stream;
   // The other formats could not say that a part is missing.
   if (!*is_complete && format->name != "geojson")
     co_return refuse(503, "the track takes too long to read; choose a shorter range of time");

@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/api/metrics/metric_routes.hpp"
 #include "broker/services/metrics/metric_history.hpp"
 #include "broker/services/metrics/scrape.hpp"
@@ -12,7 +13,8 @@
 namespace naru::broker {
 
 Answer get_metrics(Call call) {
-  const Scrape scrape = co_await gather_scrape(call.control);
+  Scrape scrape = co_await gather_scrape(call.control);
+  if (!restore_problem(call).empty()) ++scrape.node.problems;
   HttpResponse response;
   response.body = metrics_text(scrape);
   response.type = "text/plain; version=0.0.4";

@@ -83,7 +83,7 @@ std::vector<EnumSchema> enum_schemas() {
     {"TripEndReason", "stopped silence no_fix tags_changed requested definition_changed state_deleted rolled_back range_ended",
      "Why a trip has ended"},
     {"DistanceSource", "positions odometer", "What a trip's distance was measured by; null if the distance is unknown"},
-    {"DistanceStatus", "complete waiting cut", "`complete` if the reports leave less than 500 m or 1% unmeasured; `waiting` until an upload achieves that; `cut` if retention or an erasure has deleted data of the range"},
+    {"DistanceStatus", "complete waiting cut", "`complete` if the reports leave less than 500 m or 1% unmeasured; `waiting` until an upload achieves that; `cut` if retention, an erasure or a restore has deleted data of the range"},
     {"DefinitionSource", "file api", "In a list: the configuration file or the API"},
     {"GeoJsonType", "FeatureCollection Feature Point LineString Polygon MultiPolygon",
      "A type of RFC 7946"},

@@ -5,6 +5,7 @@
 #include <fstream>
 #include <random>
 
+#include "broker/app/store/backup_firmware.hpp"
 #include "broker/calls/peer_call.hpp"
 #include "storage/base/crc32c.hpp"
 #include "storage/base/log.hpp"
@@ -46,7 +47,7 @@ ClusterBackup::ClusterBackup(Control& control, BackupSource& own, RunFileWork ru
       own_(own),
       run_(std::move(run)),
       id_(std::uint64_t{std::random_device{}()} + 1),
-      manifest_{control.format().version, NARU_VERSION, 0, {}} {
+      manifest_{control.format().version, NARU_VERSION, 0, {}, control.replication().has_value()} {
   for (const MemberFacts& member : control.members()) {
     if (member.state == "self") members_.insert(members_.begin(), member.number);
     if (member.linked) members_.push_back(member.number);
@@ -158,6 +159,20 @@ awaitable<Result<void>> ClusterBackup::fetch(const BackupPart* part,
   co_return Result<void>{};
 }
 
+awaitable<Result<void>> ClusterBackup::take_firmware() {
+  const auto files = std::make_shared<backup_files::StoredFiles>();
+  auto linking = run_([files, partial = partial_,
+                       directory = kept_firmware_directory(own_.config())]() -> Result<void> {
+    auto taken = back_up_firmware(directory, *partial);
+    if (!taken) return taken.error();
+    *files = std::move(*taken);
+    return {};
+  });
+  const Result<void> linked = co_await std::move(linking);
+  manifest_.firmware = std::move(*files);
+  co_return linked;
+}
+
 awaitable<Result<void>> ClusterBackup::write(std::string directory) {
   const Result<void> taken = co_await take_checkpoints();
   if (!taken) co_return taken;
@@ -180,6 +195,8 @@ awaitable<Result<void>> ClusterBackup::write(std::string directory) {
                        verified.error().text;
     co_return blame(part.node, {Errc::io, text});
   }
+  const Result<void> linked = co_await take_firmware();
+  if (!linked) co_return linked;
   auto finishing =
       run_([partial = partial_, whole = std::move(directory), text = manifest_.text()] {
         const auto written = storage::write_synced_file(*partial / cluster_manifest_name, text);

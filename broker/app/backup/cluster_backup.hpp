@@ -37,6 +37,7 @@ class ClusterBackup {
   awaitable<Result<void>> take_checkpoints();
   awaitable<Result<void>> take_retained();
   awaitable<Result<void>> fetch(const BackupPart* part, backup_files::StoredFile* file);
+  awaitable<Result<void>> take_firmware();
   awaitable<Result<void>> write(std::string directory);
   awaitable<Result<BackupTold>> attempt(std::string directory);
   // Notes that the error is a fault of this member's disk, and returns it.

@@ -12,6 +12,7 @@
 #include "broker/app/cluster/cluster_file.hpp"
 #include "broker/app/membership/restored_retained.hpp"
 #include "broker/app/node/behaviour_warning.hpp"
+#include "broker/app/store/backup_firmware.hpp"
 #include "broker/app/store/node_retention.hpp"
 #include "broker/config/bridge_setup.hpp"
 #include "broker/config/builtin_streams.hpp"
@@ -170,6 +171,7 @@ Result<void> Node::start() {
   if (step) step = membership_.join(config_, store_, clock_, routes_);
   if (step) step = membership_.open_replicas(config_, store_, routes_, shards_);
   if (step) step = load_rules_and_access();
+  if (step) step = move_firmware_to_its_directory(config_);
   if (!step) return step;
   membership_.format->start(config_, store_, membership_.cluster.get());
   // Raft counts on what a replica has acknowledged.
@@ -236,7 +238,9 @@ Result<Recovered> Node::recover_lanes() {
       .replicas = membership_.replication ? &membership_.replication->recovery() : nullptr,
       .is_only_member = membership_.directory && membership_.directory->members.size() == 1,
       .drops_retained = has_outdated_retained(store_, membership_),
-      .hold_request = find_hold_request(config_.persistence_location)};
+      .hold_request = find_hold_request(config_.persistence_location),
+      .loss = find_loss(config_.persistence_location, store_.last_run,
+                        store_.log_damage.has_lost_writes)};
   for (const auto& shard : shards_) node.shards.push_back(&shard->core());
   const auto lanes = broker::recover_lanes(*store_.look, node, store_.node, store_.last_run,
                                            clock_.wall(), store_.first_rows);

@@ -225,7 +225,7 @@ awaitable<Result<BackupTold>> NodeControl::backup(std::string directory) {
       *result = synced.error();
       return;
     }
-    const auto taken = take_backup(*node_.store.kv, node_.config.persistence_location, facts);
+    const auto taken = take_backup(*node_.store.kv, node_.config, facts);
     if (taken) {
       *result = BackupTold{taken->directory, taken->taken_at, taken->files, taken->bytes};
     } else {

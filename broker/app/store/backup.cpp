@@ -8,6 +8,9 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/app/store/backup_files.hpp"
+#include "broker/app/store/backup_firmware.hpp"
+#include "broker/app/store/rollback.hpp"
+#include "broker/config/config.hpp"
 #include "broker/start/restored_store.hpp"
 #include "storage/tables/meta.hpp"
 
@@ -25,7 +28,7 @@ constexpr const char* cluster_name = "cluster";  // What the node belongs to; sm
                                                  // itself.
 
 void count(BackupFacts& facts, const StoredFiles& files) {
-  facts.files = files.size();
+  facts.files += files.size();
   for (const StoredFile& file : files) {
     facts.bytes += file.bytes;
     facts.unchecked += file.crc32c ? 0 : 1;
@@ -33,13 +36,14 @@ void count(BackupFacts& facts, const StoredFiles& files) {
 }
 
 Result<void> write_manifest(const fs::path& directory, const BackupFacts& facts,
-                            const StoredFiles& files) {
+                            const StoredFiles& files, const StoredFiles& firmware) {
   Json manifest;
   manifest["format"] = facts.format;
   manifest["node"] = facts.node;
   manifest["version"] = facts.version;
   manifest["taken_at"] = facts.taken_at;
   manifest["files"] = files;
+  manifest["firmware"] = firmware;
   const fs::path path = directory / manifest_name;
   std::ofstream out{path};
   out << manifest.dump(1) << '\n';
@@ -56,7 +60,7 @@ Result<void> copy_cluster(const fs::path& from, const fs::path& to) {
   return sync_path(to / cluster_name);
 }
 
-Result<void> fill(storage::RocksKv& store, const std::string& data, const fs::path& partial,
+Result<void> fill(storage::RocksKv& store, const Config& config, const fs::path& partial,
                   BackupFacts& facts) {
   const auto copied = store.checkpoint(partial / store_folder);
   if (!copied) return copied;
@@ -68,9 +72,12 @@ Result<void> fill(storage::RocksKv& store, const std::string& data, const fs::pa
   const auto summed = add_checksums(partial / store_folder, *files);
   if (!summed) return summed;
   count(facts, *files);
-  const auto placed = copy_cluster(data, partial);
+  const auto firmware = back_up_firmware(kept_firmware_directory(config), partial);
+  if (!firmware) return firmware.error();
+  count(facts, *firmware);
+  const auto placed = copy_cluster(config.persistence_location, partial);
   if (!placed) return placed;
-  const auto told = write_manifest(partial, facts, *files);
+  const auto told = write_manifest(partial, facts, *files, *firmware);
   if (!told) return told;
   const auto synced = sync_path(partial / store_folder);
   if (!synced) return synced;
@@ -78,7 +85,8 @@ Result<void> fill(storage::RocksKv& store, const std::string& data, const fs::pa
 }
 
 // Nothing where it is not a manifest of ours.
-std::optional<StoredFiles> read_manifest(const fs::path& path, BackupFacts& facts) {
+std::optional<StoredFiles> read_manifest(const fs::path& path, BackupFacts& facts,
+                                         StoredFiles& firmware) {
   std::ifstream in{path};
   const Json manifest = Json::parse(in, nullptr, false);
   StoredFiles files;
@@ -88,6 +96,7 @@ std::optional<StoredFiles> read_manifest(const fs::path& path, BackupFacts& fact
     facts.version = manifest.at("version").get<std::string>();
     facts.taken_at = manifest.at("taken_at").get<WallMillis>();
     manifest.at("files").get_to(files);
+    firmware = manifest.value("firmware", StoredFiles{});
   } catch (const Json::exception&) {
     return std::nullopt;
   }
@@ -96,14 +105,19 @@ std::optional<StoredFiles> read_manifest(const fs::path& path, BackupFacts& fact
 
 }  // namespace
 
-Result<BackupFacts> take_backup(storage::RocksKv& store, const std::string& data,
-                                BackupFacts facts) {
+RestoreRecord BackupFacts::loss() const {
+  if (!replayed) return {.from = taken_at, .undone_since = taken_at};
+  // The gap can lie before decisions that were replayed.
+  return {taken_at, 0, replayed->gap.empty() ? 0 : taken_at, replayed->gap};
+}
+
+Result<BackupFacts> take_backup(storage::RocksKv& store, const Config& config, BackupFacts facts) {
   const auto node = storage::next_incarnation(store, 0);  // Reads the node's row.
   if (!node) return node.error();
   facts.format = node->format;
   const auto partial = begin_backup(facts.directory);
   if (!partial) return partial.error();
-  auto taken = fill(store, data, *partial, facts);
+  auto taken = fill(store, config, *partial, facts);
   if (taken) taken = rename_synced(*partial, facts.directory);
   if (taken) return facts;
   std::error_code error;
@@ -123,6 +137,29 @@ Result<void> copy_retained_messages(const storage::KvStore& from, const std::str
   return RestoredStore{**store}.take_all_retained({from, {}, {}});
 }
 
+Result<void> finish_restore(storage::KvStore& store, const std::string& data,
+                            const RestoreTerms& terms, BackupFacts& facts) {
+  const auto node = storage::next_incarnation(store, 0);  // Reads the node's row.
+  if (!node) return node.error();
+  facts.is_replica = node->has_raft_logs();
+  if (facts.is_replica) return {};
+  if (terms.replay) {
+    auto replayed = terms.replay(store, facts.taken_at);
+    if (!replayed) return replayed.error();
+    facts.replayed = std::move(*replayed);
+  }
+  // A member cannot raise its format without its cluster.
+  facts.holds_commands =
+      terms.holds_commands &&
+      (!facts.is_member || node->format_version() >= stored_since::command_holds);
+  if (facts.holds_commands) {
+    const auto held = hold_commands_of_node(store, facts.taken_at);
+    if (!held) return held.error();
+    facts.held_commands = *held;
+  }
+  return mark_rolled_back(data, facts.loss().encode());
+}
+
 Result<BackupFacts> restore_backup(const std::string& backup, const std::string& data,
                                    const RestoreTerms& terms) {
   const fs::path from{backup};
@@ -137,7 +174,9 @@ Result<BackupFacts> restore_backup(const std::string& backup, const std::string&
     if (error) return Error{Errc::invalid, "cannot read " + backup + ": " + error.message()};
     return Error{Errc::invalid, backup + " is not a backup: it has no backup.json"};
   }
-  const auto files = read_manifest(from / manifest_name, facts);
+  facts.is_member = fs::exists(from / cluster_name, error);
+  StoredFiles firmware;
+  const auto files = read_manifest(from / manifest_name, facts, firmware);
   if (!files) return Error{Errc::io, backup + "/backup.json cannot be read"};
   if (facts.format > format_version_max) {
     return Error{Errc::newer, backup + " has format " + std::to_string(facts.format) +
@@ -148,17 +187,15 @@ Result<BackupFacts> restore_backup(const std::string& backup, const std::string&
     auto step = check_files(from / store_folder, *files);
     if (step) step = copy_files(from / store_folder, store, *files);
     if (step) step = copy_cluster(from, to);
-    if (!step || !terms.holds_commands) return step;
+    if (step) step = restore_firmware(from, firmware, to);
+    if (!step) return step;
     const auto rows = open_restored_store(store);
     if (!rows) return rows.error();
-    const auto held =
-        hold_commands_of_node(**rows, fs::exists(from / cluster_name, error), facts.taken_at);
-    if (!held) return held.error();
-    facts.held_commands = *held;
-    return {};
+    return finish_restore(**rows, data, terms, facts);
   });
   if (!restored) return restored.error();
   count(facts, *files);
+  count(facts, firmware);
   return facts;
 }
 

@@ -6,6 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "broker/app/store/backup_firmware.hpp"
 #include "broker/app/store/rollback.hpp"
 #include "broker/auth/text_file.hpp"
 #include "storage/kv/rocks_look.hpp"
@@ -29,15 +30,16 @@ Result<void> merge_part(const std::filesystem::path& backup, const std::filesyst
   return merge.take(index, **rows);
 }
 
-Result<std::uint64_t> merge_parts(const std::filesystem::path& backup,
-                                  const std::filesystem::path& directory,
-                                  const ClusterManifest& manifest) {
+// Returns the new store.
+Result<std::unique_ptr<storage::RocksKv>> merge_parts(const std::filesystem::path& backup,
+                                                      const std::filesystem::path& directory,
+                                                      const ClusterManifest& manifest) {
   std::error_code error;
   if (std::filesystem::create_directories(directory, error))
     std::filesystem::permissions(directory, std::filesystem::perms::owner_all, error);
   if (error) return backup_files::fault(directory, error.message());
-  const auto store = open_restored_store(directory);
-  if (!store) return store.error();
+  auto store = open_restored_store(directory);
+  if (!store) return store;
   ClusterMerge merge{**store, {manifest.parts.begin(), manifest.parts.end()}};
   for (std::size_t index = 0; index < manifest.parts.size(); ++index) {
     const BackupPart& part = manifest.parts[index];
@@ -50,7 +52,8 @@ Result<std::uint64_t> merge_parts(const std::filesystem::path& backup,
   std::random_device device;
   const storage::NodeRow node{std::uint64_t{device()} << 32 | device() | 1, manifest.format,
                               manifest.term, false};
-  return merge.finish(node);
+  if (const auto finished = merge.finish(node); !finished) return finished.error();
+  return store;
 }
 
 }  // namespace
@@ -63,6 +66,8 @@ std::optional<ClusterManifest> ClusterManifest::parse(BytesView text) {
     json.at("format").get_to(manifest.format);
     json.at("version").get_to(manifest.version);
     json.at("term").get_to(manifest.term);
+    if (json.contains("replicated")) manifest.is_replicated = json.at("replicated").get<bool>();
+    manifest.firmware = json.value("firmware", backup_files::StoredFiles{});
     for (const ManifestJson& each : json.at("parts")) {
       BackupPart& part = manifest.parts.emplace_back();
       each.at("node").get_to(part.node);
@@ -84,6 +89,8 @@ std::optional<ClusterManifest> ClusterManifest::parse(BytesView text) {
 
 Bytes ClusterManifest::text() const {
   ManifestJson json{{"format", format}, {"version", version}, {"term", term}};
+  if (is_replicated) json["replicated"] = *is_replicated;
+  json["firmware"] = firmware;
   for (const BackupPart& part : parts) {
     json["parts"].push_back({{"node", part.node},
                              {"store_time", part.store_time},
@@ -96,15 +103,19 @@ Bytes ClusterManifest::text() const {
 
 BackupFacts ClusterManifest::facts(const std::string& directory) const {
   BackupFacts all{directory, {}, version, parts.front().taken_at, format};
-  for (const BackupPart& part : parts) {
-    all.files += part.files.size();
-    for (const backup_files::StoredFile& file : part.files) all.bytes += file.bytes;
-  }
+  all.is_cluster = true;
+  all.was_replicated = is_replicated;
+  const auto add_files = [&all](const backup_files::StoredFiles& files) {
+    all.files += files.size();
+    for (const backup_files::StoredFile& file : files) all.bytes += file.bytes;
+  };
+  for (const BackupPart& part : parts) add_files(part.files);
+  add_files(firmware);
   return all;
 }
 
 Result<BackupFacts> restore_cluster(const std::string& backup, const std::string& data,
-                                    const RestoreTerms& /*terms*/) {
+                                    const RestoreTerms& terms) {
   constexpr std::size_t manifest_bytes_max = std::size_t{64} << 20;
   const std::filesystem::path from{backup};
   const auto text = read_text(from / cluster_manifest_name, manifest_bytes_max);
@@ -128,10 +139,11 @@ Result<BackupFacts> restore_cluster(const std::string& backup, const std::string
   BackupFacts facts = manifest.facts(backup);
   const auto restored =
       backup_files::restore_into(data, [&](const std::filesystem::path& store) -> Result<void> {
-        const auto held = merge_parts(from, store, manifest);
-        if (!held) return held.error();
-        facts.held_commands = *held;
-        return mark_founder(data);
+        const auto rows = merge_parts(from, store, manifest);
+        if (!rows) return rows.error();
+        auto step = restore_firmware(from, manifest.firmware, data);
+        if (step) step = finish_restore(**rows, data, terms, facts);
+        return step ? mark_founder(data) : step;
       });
   if (!restored) return restored.error();
   return facts;

@@ -27,6 +27,8 @@ struct ClusterManifest {
   std::string version;
   std::uint32_t term = 0;  // No lane has had a higher one.
   std::vector<BackupPart> parts;
+  std::optional<bool> is_replicated{};   // Empty in a backup of an older release.
+  backup_files::StoredFiles firmware{};  // Those of the node that has written the backup.
 
   // Returns nothing unless it is well-formed, and has each lane exactly once.
   static std::optional<ClusterManifest> parse(BytesView text);
@@ -34,7 +36,7 @@ struct ClusterManifest {
   BackupFacts facts(const std::string& directory) const;
 };
 
-// Holds the open commands. After an error the data directory is as it was.
+// After an error the data directory is as it was.
 Result<BackupFacts> restore_cluster(const std::string& backup, const std::string& data,
                                     const RestoreTerms& terms);
 

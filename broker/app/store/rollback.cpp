@@ -64,8 +64,20 @@ bool has_unsynced_writes(const std::string& data_directory) {
          (boot.empty() || first_line_of(unsynced) != boot);
 }
 
-Result<void> mark_rolled_back(const std::string& data_directory) {
-  return storage::write_synced_file(data_directory + rolled_back_file, {});
+Result<void> mark_rolled_back(const std::string& data_directory, BytesView content) {
+  const std::string path = data_directory + rolled_back_file;
+  if (std::error_code ignored; std::filesystem::exists(path, ignored))
+    return storage::sync_directory(data_directory);
+  return storage::write_synced_file(path, content);
+}
+
+std::optional<RestoreRecord> find_loss(const std::string& data_directory, const LastRun& last,
+                                       bool has_lost_writes) {
+  if (!has_lost_writes && !find_marks(data_directory).is_restored) return std::nullopt;
+  RestoreRecord noted = RestoreRecord::decode(first_line_of(data_directory + rolled_back_file));
+  if (noted.from != 0) return noted;
+  if (last.until == 0) return std::nullopt;  // The store is a new one.
+  return RestoreRecord{.from = last.until, .undone_since = last.until};
 }
 
 Result<void> mark_deferred(const std::string& data_directory) {

@@ -4,13 +4,14 @@
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/detached.hpp>
 
+#include "broker/firmware/firmware_folder.hpp"
 #include "broker/services/firmware/download_check.hpp"
 
 namespace naru::broker {
 namespace {
 
 Result<std::shared_ptr<DirectoryStore>> open_firmware_directory(const Config& config) {
-  const auto usual = std::filesystem::path{config.persistence_location} / "firmware";
+  const auto usual = std::filesystem::path{config.persistence_location} / firmware_folder;
   return DirectoryStore::open(
       config.firmware_directory.empty() ? usual.string() : config.firmware_directory,
       config.stream_disk_percent);

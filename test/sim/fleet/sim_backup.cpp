@@ -87,7 +87,7 @@ void SimBackup::restore_node(Server& server, Rng& rng) {
   server.options.holds_commands = rng.chance(0.3);  // The operator brings back a disk snapshot.
   if (server.options.holds_commands) return;
   world_.count("commands held by a restore",
-               broker::hold_commands_of_node(server.disk, false, copies_.front().taken_at).value());
+               broker::hold_commands_of_node(server.disk, copies_.front().taken_at).value());
 }
 
 void SimBackup::restore_cluster(Server& founder, Rng& rng) {
@@ -96,7 +96,9 @@ void SimBackup::restore_cluster(Server& founder, Rng& rng) {
   for (std::size_t index = 0; index < stores_.size(); ++index)
     NARU_CHECK(merge.take(index, *stores_[index]).has_value());
   const std::uint64_t node_id = 1 + rng.below(std::uint64_t{1} << 62);
-  world_.count("commands held by a restore", merge.finish({node_id, format, term_, false}).value());
+  NARU_CHECK(merge.finish({node_id, format, term_, false}).has_value());
+  world_.count("commands held by a restore",
+               broker::hold_commands_of_node(founder.disk, copies_.front().taken_at).value());
   cluster::ClusterId id = founder.file.directory.cluster;
   ++id.bytes[1];
   founder.file.directory = cluster::create_directory(id, "sim", {place_of(founder)});

@@ -173,6 +173,7 @@ ROUTES_BY_ROLE = {
         PUT /v1/records/{kind}/{name}
         DELETE /v1/records/{kind}/{name}
         GET /v1/store
+        POST /v1/store/acknowledge
         POST /v1/store/backup
         GET /v1/tokens
         POST /v1/tokens

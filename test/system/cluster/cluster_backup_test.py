@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from cluster_actions import await_problem, naru, run_naru
+from cluster_actions import acknowledge_restore, await_problem, naru, run_naru
 from command_devices import await_command, send_command, take_commands
 from narud_server import DEFAULT_SECTIONS, naru_binary, wait_until
 from raw_mqtt import V5, keep
@@ -74,6 +74,7 @@ def test_a_cluster_is_restored_with_its_commands_held(
 
     wait_until(lambda: list_held() == [("campaign-recall", "restore"), ("honk", "restore")], 60)
     naru(node, "held", "--release")
+    acknowledge_restore(node)
     if is_replicated:
         await_settled(cluster.nodes)
     assert json.loads(join(node, V5, "van", **keep(V5)).take().payload)["id"] == "honk"
@@ -137,4 +138,5 @@ def test_one_store_is_restored_with_its_commands_held(start_broker, join, tmp_pa
     assert naru(broker, "held", "--cancel") == "cancelled: 3\n"
     assert broker.get("/v1/campaigns/recall")["state"] == "cancelled"
     await_command(broker, "van", "unlock", "cancelled")
+    acknowledge_restore(broker)
     assert broker.status()["health"] == "green"

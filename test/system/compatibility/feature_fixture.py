@@ -10,7 +10,7 @@ import tempfile
 import time
 
 from certificates import openssl
-from cluster_actions import await_format, await_problem, naru
+from cluster_actions import acknowledge_restore, await_format, await_problem, naru
 from device_ca import DeviceCa
 from feature_items import feature_settings
 from narud_server import STATE_RULE, Server
@@ -72,9 +72,11 @@ def write_archives(stem, version, write, settings="", configure=lambda _nodes: N
 def start_from_backup(nodes, kind, backup):
     """A restored cluster holds its unfinished commands. This releases them at the time of the
     backup, because they have expired by today."""
-    naru(nodes[0], BACKUP_COMMANDS[kind], "restore", backup, "--data", nodes[0].data)
+    options = [] if kind == "cluster" else ["--no-hold-commands"]
+    naru(nodes[0], BACKUP_COMMANDS[kind], "restore", backup, "--data", nodes[0].data, *options)
     if kind != "cluster":
         start_all(nodes)
+        acknowledge_restore(nodes[0])
         return
     (manifest,) = backup.glob("*.json")
     taken_at = max(part["taken_at"] for part in json.loads(manifest.read_text())["parts"])
@@ -86,6 +88,7 @@ def start_from_backup(nodes, kind, backup):
     await_settled(nodes[:1], health="red")
     # `naru held --release` would refuse, because its own clock shows today.
     assert nodes[0].api("POST", "/v1/held-commands/release")[0] == 200
+    acknowledge_restore(nodes[0])
     for clock in clocks:
         clock.set(0)
     await_settled(nodes)

@@ -3,7 +3,7 @@
 import random
 
 import pytest
-from cluster_actions import names_on, naru, restore
+from cluster_actions import acknowledge_restore, names_on, naru, restore
 from narud_server import DEFAULT_SECTIONS, let_pass, wait_until
 from replicated_cluster import await_settled, await_leaders, wipe
 from stepped_clock import SteppedClock
@@ -75,6 +75,9 @@ class Weeks:
         for node in self.nodes:
             wipe(node)
         naru(first, "cluster", "restore", backup, "--data", first.data)
+        for node in [node.launch() for node in self.nodes]:
+            node.wait_for_ports()
+        acknowledge_restore(first)
         self.start()
 
     def refill(self):

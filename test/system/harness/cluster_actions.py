@@ -55,6 +55,12 @@ def restore(node, backup):
     return node.start()
 
 
+def acknowledge_restore(node):
+    """Ends the problem that a restore leaves in the status, once the record set has a leader."""
+    wait_until(lambda: run_naru(node, "store", "acknowledge").returncode == 0, 60,
+               "the acknowledgement")
+
+
 LATEST_FORMAT = 6
 
 

@@ -131,6 +131,7 @@ def restore_from_backup(fleet, directory):
         status, held = first.api("GET", "/v1/held-commands")
         if status == 200 and held["count"] != 0:
             run_naru(first, "held", "--release")
+        run_naru(first, "store", "acknowledge")
         return first.status()["health"] == "green"
 
     wait_until(is_released, 2 * PATIENCE_SECONDS, "the release of the held commands")

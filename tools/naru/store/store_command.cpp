@@ -6,16 +6,18 @@
 
 #include "broker/app/store/backup.hpp"
 #include "broker/app/store/cluster_restore.hpp"
-#include "broker/config/config_file.hpp"
 #include "storage/tables/packing_store.hpp"
 #include "storage/tables/row_places.hpp"
+#include "tools/naru/cli/api_command.hpp"
 #include "tools/naru/cli/argument_checks.hpp"
 #include "tools/naru/cli/commands.hpp"
 #include "tools/naru/cli/control_client.hpp"
 #include "tools/naru/cli/output.hpp"
+#include "tools/naru/cli/pages.hpp"
 #include "tools/naru/cli/time_argument.hpp"
 #include "tools/naru/store/readable_rows.hpp"
 #include "tools/naru/store/repair_safeguards.hpp"
+#include "tools/naru/store/restore_result.hpp"
 #include "tools/naru/store/store_check.hpp"
 #include "tools/naru/store/store_dump.hpp"
 #include "tools/naru/store/store_repair.hpp"
@@ -32,7 +34,7 @@ struct StoreOptions {
   std::string directory;
   unsigned keep = 0;  // 0 without --keep.
   std::string data = "./var";
-  bool holds_commands = false;
+  bool delivers_commands = false;
   bool is_cluster = false;
   bool is_confirmed = false;
   bool is_last_copy = false;
@@ -63,68 +65,51 @@ Outcome run_backup(const Invocation& invocation, const StoreOptions& options) {
                     .limit = backup_time});
   if (!taken) return taken.error();
   print_leaves(*taken, invocation.json);
+  print_warnings(*taken);
+  print_error(
+      "this backup omits the configuration and private keys, such as the device CA's; the section "
+      "backup with a key includes them");
   if (options.keep != 0 && !taken->contains("deleted"))
     return Error{Errc::unavailable, "the broker has ignored --keep; upgrade it"};
   return ExitCode::done;
 }
 
-void print_held_commands(const broker::BackupFacts& restored) {
-  if (restored.held_commands == 0) return;
-  print_error("open commands that are held, because they may have run since the backup: " +
-              std::to_string(restored.held_commands) + ". After the start, decide with naru held");
-}
-
-// The service would start with its old data, and the restore would seem to have worked.
-void warn_unless_service_uses(const std::string& data) {
-  const broker::ConfigOutcome service = broker::load_config(service_config);
-  const std::string& used = service.config.persistence_location;
-  if (std::error_code ignored; !service.ok() || std::filesystem::equivalent(used, data, ignored))
-    return;
-  print_error("the service will not use this data: " + std::string{service_config} +
-              " has persistence_location " + used +
-              "; to restore the service, pass that as --data");
+Outcome run_acknowledge(ControlClient& broker, bool json) {
+  const auto answer = broker.call(
+      {.method = "POST", .path = "/v1/store/acknowledge", .limit = cluster_change_time});
+  if (!answer) return answer.error();
+  const bool was_open = find_member(*answer, "acknowledged") == Json(true);
+  print_answer(*answer, json, was_open ? "acknowledged\n" : "there is nothing to acknowledge\n");
+  warn_of_unreached_nodes(broker, *answer);
+  return ExitCode::done;
 }
 
 Outcome run_restore(const Invocation& invocation, const StoreOptions& options) {
   const auto restored =
-      broker::restore_backup(options.directory, options.data, {options.holds_commands});
+      broker::restore_backup(options.directory, options.data, {!options.delivers_commands});
   if (!restored) return restored.error();
   print_leaves(Json{{"data", options.data},
                     {"node", restored->node},
                     {"version", restored->version},
                     {"taken_at", format_time(restored->taken_at)},
                     {"files", restored->files},
-                    {"bytes", restored->bytes}},
+                    {"bytes", restored->bytes},
+                    {"held_commands", restored->held_commands}},
                invocation.json);
-  print_held_commands(*restored);
-  if (std::error_code ignored; std::filesystem::exists(options.data + "/cluster", ignored)) {
-    print_error(
-        "unless the other nodes of a replicated cluster are running, this member brings back the "
-        "retained messages that were cleared or erased since the backup");
-  }
-  if (restored->unchecked != 0) {
-    print_error(
-        "the backup has no checksums, so its files were not checked; 'naru store check "
-        "--data " +
-        options.data + "' reads every row");
-  }
-  warn_unless_service_uses(options.data);
+  print_restore_result(*restored, options.data);
   return ExitCode::done;
 }
 
 Outcome run_cluster_restore(const Invocation& invocation, const StoreOptions& options) {
-  const auto restored = broker::restore_cluster(options.directory, options.data, {});
+  const auto restored =
+      broker::restore_cluster(options.directory, options.data, {!options.delivers_commands});
   if (!restored) return restored.error();
   print_leaves(Json{{"data", options.data},
                     {"version", restored->version},
                     {"taken_at", format_time(restored->taken_at)},
                     {"held_commands", restored->held_commands}},
                invocation.json);
-  print_error(
-      "start this node first, and then the others with empty data directories; restore on no other "
-      "node");
-  print_held_commands(*restored);
-  warn_unless_service_uses(options.data);
+  print_restore_result(*restored, options.data);
   return ExitCode::done;
 }
 
@@ -237,6 +222,15 @@ void add_keep(CLI::App* command, const Options& options) {
       ->check(CLI::Range(1U, 10'000U).description(""));
 }
 
+void add_hold(CLI::App* command, const Options& options) {
+  CLI::Option* const hold = command->add_flag(
+      "--hold-commands", "Deliver no open command until naru held --release; the default");
+  command
+      ->add_flag("--no-hold-commands", options->delivers_commands,
+                 "Deliver the open commands, which devices may have run since the backup")
+      ->excludes(hold);
+}
+
 void add_data(CLI::App* command, const Options& options) {
   command->add_option("--data", options->data, "The data directory; narud must not be running")
       ->type_name("PATH")
@@ -264,6 +258,7 @@ void add_cluster_backup_commands(CLI::App& cluster, Invocation& invocation) {
         ->required()
         ->check(refuse_empty);
   add_data(restore, options);
+  add_hold(restore, options);
 }
 
 void add_store_command(CLI::App& app, Invocation& invocation) {
@@ -293,8 +288,10 @@ void add_store_command(CLI::App& app, Invocation& invocation) {
       ->required()
       ->check(refuse_empty);
   add_data(restore, options);
-  restore->add_flag("--hold-commands", options->holds_commands,
-                    "Deliver no open command until naru held --release");
+  add_hold(restore, options);
+  add_api_command(*store, invocation,
+                  {"acknowledge", "Accept that a restore may have undone changes",
+                   "store acknowledge", run_acknowledge});
   CLI::App* dump = add(*store, invocation, "dump",
                        "Decode and print every row of a stopped broker's store", options, run_dump);
   invocation.declare_offline(*dump, uses_files);
