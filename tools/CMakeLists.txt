@@ -14,14 +14,15 @@ naru_library(naru/config COLD PCH cli)
 naru_library(naru/description COLD PCH cli)
 naru_library(naru/store COLD PCH cli)
 naru_library(naru/import WITH tools_naru_store)
+naru_library(naru/backup COLD PCH cli)
 naru_library(naru/bench PCH cli)
 naru_library(naru/fleet COLD PCH cli)
 naru_library(naru/demo WITH tools_naru_admin)
 
 add_executable(naru naru/main.cpp)
-target_link_libraries(naru PRIVATE tools_naru_admin tools_naru_bench tools_naru_config
-                                   tools_naru_description tools_naru_fleet tools_naru_import
-                                   build_name)
+target_link_libraries(naru PRIVATE tools_naru_admin tools_naru_backup tools_naru_bench
+                                   tools_naru_config tools_naru_description tools_naru_fleet
+                                   tools_naru_import build_name)
 compile_cold(naru cli)
 
 # Only the release archive has it. It runs before any library is found, so it is static.

@@ -13,6 +13,7 @@
 #include "broker/api/call/list_pieces.hpp"
 #include "broker/api/clients/client_routes.hpp"
 #include "broker/api/clients/client_trace.hpp"
+#include "broker/api/cluster/backup_routes.hpp"
 #include "broker/api/cluster/balance_step.hpp"
 #include "broker/api/cluster/cluster_routes.hpp"
 #include "broker/api/cluster/join_routes.hpp"
@@ -186,6 +187,12 @@ constexpr auto rows = std::to_array<RouteRow>({
   {"DELETE", "v1/retained", clear_retained, Role::operate,
    {"deleteRetained", "Delete one page of retained messages", "RetainedPage"},
    "limit after filter"},
+  {"GET", "v1/backups", list_scheduled_backups, Role::admin,
+   {"listScheduledBackups", "List the backups of the section `backup`", "ScheduledBackups"}, "",
+   {.key = record_set, .needs = &feature::scheduled_backups}},
+  {"POST", "v1/backups", request_scheduled_backup, Role::admin,
+   {"requestScheduledBackup", "Start such a backup now", "RequestedBackup", "", "202"}, "",
+   {.key = record_set, .needs = &feature::scheduled_backups}},
   {"GET", "v1/store", get_store, Role::admin,
    {"getStore", "Show the size and location of the store", "Store"}},
   {"POST", "v1/store/backup", post_backup, Role::admin,

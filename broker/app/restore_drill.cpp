@@ -6,6 +6,7 @@
 namespace naru::broker {
 
 void isolate_for_drill(ConfigOutcome& outcome) {
+  outcome.config.backup = {};  // The restored copy would take the destination from production.
   ClusterConfig& cluster = outcome.config.cluster;
   if (cluster.name.empty()) return;
   cluster.address = {"127.0.0.1", 0};

@@ -1,7 +1,7 @@
 // broker/app/restore_drill.hpp
 //
 // `narud --drill` runs restored data with the production configuration, and reaches none of
-// production's systems. The node starts no sink, source or bridge, and finds no other node.
+// production's systems. The node starts no sink, source, bridge or backup, and finds no other node.
 //
 // Edge: reads the data directory's cluster file. Any thread.
 #pragma once

@@ -18,6 +18,7 @@
 #include "broker/app/node/node.hpp"
 #include "broker/app/pid_file.hpp"
 #include "broker/app/service_socket.hpp"
+#include "broker/app/store/restored_data.hpp"
 #include "storage/base/log.hpp"
 
 namespace naru::broker {
@@ -128,6 +129,8 @@ class Start {
   // Once more where a damaged store is set aside: what was read of it is nobody's.
   Result<std::unique_ptr<Node>> run() {
     service_.status("reading the store");
+    if (auto adopted = adopt_restored_data(line_.config->persistence_location); !adopted)
+      return adopted.error();
     auto node = make();
     auto started = node->start();
     if (!started && started.error().code == Errc::corrupt) {
@@ -154,7 +157,7 @@ class Start {
       if (adjust) adjust(outcome.config);
       return outcome;
     });
-    node->joins().set_config_file(line_.config_file);
+    node->set_config_file(line_.config_file);
     connect_reloads(*node, service_);
     return node;
   }
@@ -201,7 +204,8 @@ std::optional<int> run_node(CommandLine& line, const Variation& variation,
   log(Severity::notice, "started", {{"version", NARU_VERSION}});
   warn_of_root(node);
   if (line.is_drill)
-    log(Severity::warning, "restore_drill", {{"not_started", "sinks, sources and bridges"}});
+    log(Severity::warning, "restore_drill",
+        {{"not_started", "sinks, sources, bridges and backups"}});
   service.ready(status_of(node));
   give_back_code_pages();
   SignsOfLife life{node, service};

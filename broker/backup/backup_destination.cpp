@@ -17,7 +17,7 @@ Result<std::unique_ptr<BackupDestination>> BackupDestination::open(const BackupC
 
 template <class Call>
 auto BackupDestination::attempt(const Call& call) -> decltype(call()) {
-  if (is_cancelled_) return Error{Errc::unavailable, "the node is stopping"};
+  if (auto running = check_running(); !running) return running.error();
   auto result = call();
   if (result || result.error().text.starts_with(name_)) return result;
   return Error{result.error().code, name_ + ": " + result.error().text};
@@ -53,20 +53,32 @@ Result<std::vector<Bytes>> BackupDestination::other_keys() {
   return names;
 }
 
+Error BackupDestination::refuse_other_data() const {
+  return {Errc::refused, name_ +
+                             " has the backups of other data; restore them with `naru backup "
+                             "restore`, or give this broker its own destination"};
+}
+
+Result<void> BackupDestination::check_unclaimed() {
+  const Result<Bytes> known = get("owner");
+  if (known) return refuse_other_data();
+  return known.error().code == Errc::not_found ? Result<void>{} : known.error();
+}
+
 Result<void> BackupDestination::claim(const BackupOwner& owner) {
   const Bytes name = "owner", start = owner.id + ' ', wanted = start + owner.restore;
   const Result<Bytes> known = get(name);
   if (!known) return known.error().code == Errc::not_found ? put(name, wanted) : known.error();
   if (*known == wanted) return {};
-  if (!known->starts_with(start)) {
-    return Error{Errc::refused, name_ +
-                                    " has the backups of other data; restore them with `naru "
-                                    "backup restore`, or give this broker its own destination"};
-  }
+  if (!known->starts_with(start)) return refuse_other_data();
   if (*known < wanted) return put(name, wanted);
   return Error{Errc::refused, name_ +
                                   " is now used by a broker that was restored from it; stop one "
                                   "of the two, and give this one its own destination if it stays"};
+}
+
+Result<void> BackupDestination::check_running() const {
+  return is_cancelled_ ? Error{Errc::unavailable, "the node is stopping"} : Result<void>{};
 }
 
 void BackupDestination::cancel() {

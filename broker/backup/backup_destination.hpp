@@ -43,10 +43,14 @@ class BackupDestination {
   // written here first, such as an empty node that was started with the old configuration. It also
   // fails for the original, once a restored copy has claimed the destination.
   Result<void> claim(const BackupOwner& owner);
-  void cancel();  // Makes each call fail from now on.
+  // Fails as claim() does, for data that has no id yet.
+  Result<void> check_unclaimed();
+  void cancel();                       // Makes each call fail from now on.
+  Result<void> check_running() const;  // Fails after cancel().
 
  private:
   Bytes path_of(const Bytes& name) const { return key_.id() + '/' + name; }
+  Error refuse_other_data() const;
   // Runs `call` unless it is cancelled, and names the destination in its error.
   template <class Call>
   auto attempt(const Call& call) -> decltype(call());

@@ -8,6 +8,7 @@
 #include "broker/config/builtin_streams.hpp"
 #include "broker/records/record_mirror.hpp"
 #include "broker/services/audit/audit_log.hpp"
+#include "broker/services/backup/backup_schedule.hpp"
 #include "broker/services/bans/ban_keeper.hpp"
 #include "broker/services/campaigns/campaign_runner.hpp"
 #include "broker/services/commands/published_commands.hpp"
@@ -71,10 +72,11 @@ struct Services::Parts {
   BanKeeper bans{control, mirror, audit};
   TokenKeeper tokens{control, mirror};
   MetricHistory history{control};
-  // These two have timers or sockets of shard 0, so close() destroys them.
+  // These three have timers, sockets or coroutines of shard 0, so close() destroys them.
   std::unique_ptr<CampaignRunner> campaigns =
       std::make_unique<CampaignRunner>(first.context(), control);
   std::unique_ptr<FirmwareService> firmware;     // Null without firmware_url.
+  std::unique_ptr<BackupSchedule> backups;       // Null without the section `backup`.
   std::unique_ptr<PublishedCommands> published;  // Null before start().
   std::unique_ptr<Provisioner> provisioner;      // Null without a device CA.
 };
@@ -92,12 +94,17 @@ Result<void> Services::open(const Config& config, const Shards& shards, Control&
       config, parts.first, {control, parts.mirror, firmware_health_, config.cluster.witness});
   if (!firmware) return firmware.error();
   parts.firmware = std::move(*firmware);
+  auto backups =
+      BackupSchedule::open(config, config_file_, {control, parts.mirror, backup_health_});
+  if (!backups) return backups.error();
+  parts.backups = std::move(*backups);
   set_ = {.audit = &parts.audit,
           .campaigns = parts.campaigns.get(),
           .history = &parts.history,
           .connect = &connect_,
           .registry = parts.access.registry,
-          .firmware = parts.firmware ? &parts.firmware->files() : nullptr};
+          .firmware = parts.firmware ? &parts.firmware->files() : nullptr,
+          .backups = parts.backups.get()};
   if (set_.registry != nullptr)
     parts.provisioner = std::make_unique<Provisioner>(control, parts.mirror, set_);
   return {};
@@ -114,6 +121,7 @@ void Services::start(bool has_api_listener) {
         .wait();
   parts.spawn(parts.mirror.follow(has_api_listener || parts.provisioner || parts.firmware));
   parts.spawn(parts.campaigns->run());
+  if (parts.backups) parts.spawn(parts.backups->run());
   if (has_api_listener) parts.spawn(parts.history.run());
 }
 
@@ -129,10 +137,12 @@ void Services::stop() {
   parts_->history.stop();
   if (parts_->provisioner) parts_->provisioner->stop();
   if (parts_->firmware) parts_->firmware->stop();
+  if (parts_->backups) parts_->backups->stop();
 }
 
 void Services::close() {
   if (!parts_) return;
+  parts_->backups.reset();
   parts_->firmware.reset();
   parts_->campaigns.reset();
 }

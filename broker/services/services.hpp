@@ -2,7 +2,8 @@
 //
 // Services owns, starts and stops what runs on shard 0 without a request: the mirror of the
 // records, campaigns, the keepers of bans and tokens, the history of metrics, provisioning,
-// firmware, and the commands that MQTT clients publish. Routes reach them through set().
+// firmware, scheduled backups, and the commands that MQTT clients publish. Routes reach them
+// through set().
 //
 // Owned by Node. Called on the main thread, except where a function says otherwise. Shard 0 must
 // end before close().
@@ -13,6 +14,7 @@
 #include "broker/auth/gate.hpp"
 #include "broker/config/config.hpp"
 #include "broker/net/http/http_server.hpp"
+#include "broker/services/backup/backup_health.hpp"
 #include "broker/services/commands/submit_command.hpp"
 #include "broker/services/firmware/copy_health.hpp"
 #include "broker/services/set/service_set.hpp"
@@ -35,12 +37,14 @@ class Services {
     DeviceRegistry* registry = nullptr;    // Null without a device CA.
     std::function<Millis()> flapping_ban;  // Returns the option's present value.
   };
+  void set_config_file(Bytes path) { config_file_ = std::move(path); }  // Before open().
   // Makes the services. The arguments must outlive them, and every other function needs this first.
   Result<void> open(const Config& config, const Shards& shards, Control& control, Access access);
   const ServiceSet& set() const { return set_; }
   RecordMirror& mirror();
-  // The value is read on shard 0. It is empty before open().
+  // Both values are read on shard 0. They are empty before open().
   const CopyHealth& firmware_health() const { return firmware_health_; }
+  const BackupHealth& backup_health() const { return backup_health_; }
 
   void start(bool has_api_listener);
   Result<void> serve_firmware(std::vector<PublicSocket> sockets);
@@ -62,7 +66,9 @@ class Services {
 
   const LocalConnect connect_;
   ServiceSet set_;
+  Bytes config_file_;
   CopyHealth firmware_health_;
+  BackupHealth backup_health_;
   std::unique_ptr<Parts> parts_;  // Null before open().
 };
 

@@ -78,8 +78,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "A backup of {{ $labels.instance }} is overdue"
-          description: Run systemctl status naru-backup, and search the log for backup_failed.
+          summary: "A backup of {{ $labels.instance }} has failed or is overdue"
+          description: Run naru status, and search the log for backup_failed.
       - alert: NaruCertificateExpires
         expr: naru_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m

@@ -11,6 +11,7 @@
 #include "storage/base/build_name.hpp"
 #include "tools/naru/admin/drill_command.hpp"
 #include "tools/naru/admin/lane_commands.hpp"
+#include "tools/naru/backup/backup_command.hpp"
 #include "tools/naru/cli/command_slips.hpp"
 #include "tools/naru/cli/command_words.hpp"
 #include "tools/naru/cli/commands.hpp"
@@ -103,7 +104,7 @@ void add_commands(CLI::App& app, Invocation& invocation) {
             add_description_commands});
   add_task("Operate a broker",
            {add_status_command, add_health_command, add_metrics_command, add_config_command,
-            add_store_command, add_import_command, add_context_command});
+            add_backup_command, add_store_command, add_import_command, add_context_command});
   add_task("Operate a cluster", {add_nodes_command, add_lanes_command, add_drain_command,
                                  add_routes_command, add_cluster_command});
   add_cluster_backup_commands(*app.get_subcommand("cluster"), invocation);

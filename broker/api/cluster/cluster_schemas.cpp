@@ -253,6 +253,21 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::cluster_sche
   {"RestoreAcknowledged", "The status no longer reports the changes that a restore may have undone", R"(
     acknowledged!bool False if there was nothing to acknowledge
     missing:[int])"},
+  {"ScheduledBackup", "A complete backup in the destination", R"(
+    name!str Its number and time
+    taken_at!int When it began
+    is_cluster!bool Whether it is of a cluster, or of a single node
+    has_site_files!bool Whether it has the configuration and private keys, which needs a key
+    is_damaged!bool Whether it is unreadable; only its name is known then
+    bytes!int Its size before compression
+    sent_bytes!int The part of that size which the destination did not have yet)"},
+  {"ScheduledBackups", "The state of the section `backup`", R"(
+    destination!str Its directory or bucket
+    is_running!bool Whether the broker is taking a backup, or checking whether one is due
+    failure:str Why the last attempt has failed
+    backups:[ScheduledBackup] The oldest first, as read within the last hour; absent before that)"},
+  {"RequestedBackup", "A backup will start", R"(
+    requested_at!int The `taken_at` of that backup will not be before this time)"},
   {"EntryRequest", "A change of the record set", R"(
     value!any At most 4,096 bytes of JSON)"},
   {"Entry", "A record of the record set", R"(

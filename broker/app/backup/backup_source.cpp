@@ -57,6 +57,10 @@ void BackupSource::clean_up(const std::string& data_directory) {
   std::filesystem::remove_all(checkpoint_in(data_directory), ignored);
 }
 
+std::filesystem::path BackupSource::checkpoint_directory() const {
+  return checkpoint_in(node_.config.persistence_location);
+}
+
 Answer BackupSource::answer_step(Bytes body) {
   const auto request = decode_wire<BackupStep::Request>(body);
   if (!request) co_return refuse(400, "the body is not a step of a backup");

@@ -28,6 +28,7 @@ class BackupSource {
   // Deletes the checkpoint that an earlier run has left.
   static void clean_up(const std::string& data_directory);
   const Config& config() const { return node_.config; }
+  std::filesystem::path checkpoint_directory() const;  // Inside the data directory.
   // Takes the body of a BackupStep.
   Answer answer_step(Bytes body);
 

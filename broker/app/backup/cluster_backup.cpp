@@ -40,6 +40,18 @@ Result<void> append_piece(const std::filesystem::path& path, BytesView piece, bo
   return synced ? backup_files::sync_path(path.parent_path()) : synced;
 }
 
+// Streams give way, or are refused, on a disk that is four fifths full. A small copy hardly adds to
+// that, and must not fail on a disk that stays at this limit.
+Result<void> check_space_beside_store(const std::filesystem::path& directory, std::uint64_t bytes) {
+  std::error_code error;
+  const std::filesystem::space_info space = std::filesystem::space(directory, error);
+  const std::uint64_t needed = bytes + std::min<std::uint64_t>(space.capacity / 5, 10 * bytes);
+  if (error || space.available >= needed) return {};
+  return Error{Errc::no_space, "no backup was made; the other members' parts need " +
+                                   std::to_string(needed >> 20) + " MiB of free space in " +
+                                   directory.parent_path().string() + "; enlarge that disk"};
+}
+
 }  // namespace
 
 ClusterBackup::ClusterBackup(Control& control, BackupSource& own, RunFileWork run)
@@ -132,16 +144,38 @@ awaitable<Result<void>> ClusterBackup::take_retained() {
   co_return Result<void>{};
 }
 
+awaitable<void> ClusterBackup::keep_members_waiting() {
+  if (control_.store_now() <= all_sent_at_ + backup_keep_alive) co_return;
+  const Result<void> kept = co_await send_to_all("wait");
+  static_cast<void>(kept);  // It matters only if that member is read later.
+}
+
+awaitable<Result<void>> ClusterBackup::link(const BackupPart* part,
+                                            backup_files::StoredFile* file) {
+  co_await keep_members_waiting();
+  const auto files = std::make_shared<backup_files::StoredFiles>(1, *file);
+  auto linking = run_([files, from = own_.checkpoint_directory() / file->name,
+                       folder = *partial_ / part->folder()]() -> Result<void> {
+    std::error_code error;
+    std::filesystem::create_directory(folder, error);
+    // The checkpoint has hard links to the store's files already, and is not needed afterwards.
+    std::filesystem::rename(from, folder / from.filename(), error);
+    if (error) return backup_files::fault(from, error.message());
+    const auto summed = backup_files::add_checksums(folder, *files);
+    return summed ? backup_files::sync_path(folder) : summed;
+  });
+  const Result<void> linked = co_await std::move(linking);
+  *file = files->front();
+  co_return linked;
+}
+
 awaitable<Result<void>> ClusterBackup::fetch(const BackupPart* part,
                                              backup_files::StoredFile* file) {
   const std::filesystem::path path =
       *partial_ / part->folder() / std::filesystem::path{file->name}.filename();
   std::uint64_t offset = 0;
   do {
-    if (control_.store_now() > all_sent_at_ + backup_keep_alive) {
-      const Result<void> kept = co_await send_to_all("wait");
-      static_cast<void>(kept);  // It matters only if that member is read later.
-    }
+    co_await keep_members_waiting();
     Result<Bytes> piece = Bytes{};
     if (file->bytes != 0) {
       const BackupStep::Request request{.file = file->name, .offset = offset};
@@ -173,17 +207,35 @@ awaitable<Result<void>> ClusterBackup::take_firmware() {
   co_return linked;
 }
 
+awaitable<Result<void>> ClusterBackup::gather_parts() {
+  // Only the paths are compared, because a network mount could hang this thread.
+  std::error_code ignored;
+  const bool is_beside_store =
+      std::filesystem::absolute(own_.checkpoint_directory(), ignored).parent_path() ==
+      partial_->parent_path();
+  for (BackupPart& part : manifest_.parts) {
+    const bool is_linked = is_beside_store && part.node == members_.front();
+    std::uint64_t bytes = 0;
+    for (const backup_files::StoredFile& file : part.files) bytes += file.bytes;
+    if (is_beside_store && !is_linked) {
+      if (auto fits = check_space_beside_store(*partial_, bytes); !fits) co_return fits;
+    }
+    for (backup_files::StoredFile& file : part.files) {
+      auto adding = is_linked ? link(&part, &file) : fetch(&part, &file);
+      const Result<void> added = co_await std::move(adding);
+      if (!added) co_return added;
+    }
+  }
+  co_return Result<void>{};
+}
+
 awaitable<Result<void>> ClusterBackup::write(std::string directory) {
   const Result<void> taken = co_await take_checkpoints();
   if (!taken) co_return taken;
   const Result<void> completed = co_await take_retained();
   if (!completed) co_return completed;
-  for (BackupPart& part : manifest_.parts) {
-    for (backup_files::StoredFile& file : part.files) {
-      const Result<void> fetched = co_await fetch(&part, &file);
-      if (!fetched) co_return fetched;
-    }
-  }
+  const Result<void> gathered = co_await gather_parts();
+  if (!gathered) co_return gathered;
   for (const BackupPart& part : manifest_.parts) {
     auto verifying =
         run_([path = *partial_ / part.folder()] { return backup_files::verify_copy(path); });

@@ -3,6 +3,7 @@
 // ClusterBackup writes the backup of a whole cluster to a directory of this node. It asks the
 // leaders how far their lanes are, and takes checkpoints from as few members as have all lanes up
 // to there, starting with this node. See BackupSource and broker/app/store/cluster_restore.hpp.
+// A backup inside the data directory links the files of this node's checkpoint, and copies none.
 // If one member's copy fails or is damaged, a replicated cluster is backed up again without it.
 //
 // Coroutines on shard 0. One object takes one backup.
@@ -36,6 +37,10 @@ class ClusterBackup {
   awaitable<Result<std::vector<std::uint64_t>>> find_positions();
   awaitable<Result<void>> take_checkpoints();
   awaitable<Result<void>> take_retained();
+  awaitable<void> keep_members_waiting();
+  // Fills the parts' folders, and adds the files' checksums.
+  awaitable<Result<void>> gather_parts();
+  awaitable<Result<void>> link(const BackupPart* part, backup_files::StoredFile* file);
   awaitable<Result<void>> fetch(const BackupPart* part, backup_files::StoredFile* file);
   awaitable<Result<void>> take_firmware();
   awaitable<Result<void>> write(std::string directory);

@@ -38,6 +38,8 @@ Bytes JoinServer::make_reply(const cluster::JoinRequest& request,
   }
   Result<JoinOffer> offer = read_join_offer(config_file_);
   if (!offer) return refuse_join(request, "the node cannot read its files: " + offer.error().text);
+  if (offer->keys.empty())
+    return refuse_join(request, "the node's configuration has no cluster section any more");
   // The old key can make a token, and must not fetch the new one.
   if (offer->keys.size() > 1)
     return refuse_join(request, "the cluster key is being rotated; finish that first");

@@ -17,6 +17,7 @@
 #include "broker/config/bridge_setup.hpp"
 #include "broker/config/builtin_streams.hpp"
 #include "broker/fleet/alert/alert_set.hpp"
+#include "broker/services/backup/low_priority.hpp"
 #include "broker/services/metrics/sys_topics.hpp"
 #include "broker/services/provisioning/device_registry.hpp"
 #include "broker/session/context/bridge_lock_id.hpp"
@@ -184,6 +185,7 @@ Result<void> Node::start() {
   start_committer(recovered->next_journal_number);
   threads_.reader = start_thread("naru-reader");
   threads_.copier = start_thread("naru-backup");
+  asio::post(*threads_.copier, lower_thread_priority);
   access_.start();
   start_shards();
   resources_.check_disk();

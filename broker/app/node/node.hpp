@@ -36,7 +36,11 @@ class Node {
   // an empty string if there is none.
   std::string stuck_part(Duration limit);
   Reloader& reloader() { return reloader_; }
-  JoinServer& joins() { return joins_; }
+  // Names the file that a join and a backup copy. Call it before start().
+  void set_config_file(const std::string& path) {
+    joins_.set_config_file(path);
+    services_.set_config_file(path);
+  }
   Instant now() const { return clock_.now(); }
   std::int64_t connections() const { return limiter_.open(); }
   const std::vector<OpenListener>& listeners() const { return listeners_; }
@@ -98,7 +102,8 @@ class Node {
                      sources_,
                      reloader_,
                      access_.denied_users(),
-                     services_.firmware_health()};
+                     services_.firmware_health(),
+                     services_.backup_health()};
   Reloader reloader_;
   NodeControl control_{status_, shards_, rules_, sinks_, reloader_, status_.backup_watch};
   Housekeeper housekeeper_{config_,  clock_,      store_,

@@ -14,6 +14,7 @@
 #include "broker/app/pipeline/sink_checks.hpp"
 #include "broker/app/pipeline/sources.hpp"
 #include "broker/app/reload/migration_notices.hpp"
+#include "broker/backup/backup_key.hpp"
 #include "broker/config/cluster_keys.hpp"
 #include "broker/config/config_line.hpp"
 #include "broker/config/config_notices.hpp"
@@ -58,6 +59,13 @@ std::string faults_of_cluster_keys(const ClusterConfig& cluster) {
   const bool is_placed = keys.error().code != Errc::io;
   return (is_placed ? "" : place_text(cluster.places, "cluster_key_file") + "cluster_key_file ") +
          keys.error().text;
+}
+
+std::string faults_of_backup_key(const BackupConfig& backup) {
+  if (backup.encryption_keyfile.empty()) return {};
+  const auto key = BackupKey::read(backup.encryption_keyfile);
+  if (key) return {};
+  return place_text(backup.places, "encryption_keyfile") + "encryption_keyfile " + key.error().text;
 }
 
 // What a mosquitto has left there is not read, and a start makes a store beside it.
@@ -134,6 +142,7 @@ std::vector<Problem> open_secrets(const Config& config) {
   for (const SinkConfig& one : config.sinks)
     secrets.add(one.places, "keyfile", one.service.keyfile);
   secrets.add(config.cluster.places, "cluster_key_file", config.cluster.key_file);
+  secrets.add(config.backup.places, "encryption_keyfile", config.backup.encryption_keyfile);
   return secrets.take();
 }
 
@@ -164,6 +173,7 @@ NamedFiles check_named_files(const Config& config) {
   for (Problem& notice : notices_of_sinks(config)) found.notices.push_back(std::move(notice));
   for (Problem& notice : notices_of_kafka(config)) found.notices.push_back(std::move(notice));
   add_lines(faults, faults_of_cluster_keys(config.cluster));
+  add_lines(faults, faults_of_backup_key(config.backup));
   add_table_faults(config, faults, &found.notices);
   if (!faults.empty()) return found;
   for (Problem& notice : open_secrets(config)) found.notices.push_back(std::move(notice));

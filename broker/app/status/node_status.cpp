@@ -11,6 +11,7 @@
 #include "broker/calls/node_health.hpp"
 #include "broker/calls/replication_facts.hpp"
 #include "broker/net/socket/descriptor_reserve.hpp"
+#include "broker/services/backup/backup_health.hpp"
 #include "broker/services/firmware/copy_health.hpp"
 #include "storage/tables/journal.hpp"
 #include "storage/tables/schema.hpp"
@@ -175,6 +176,7 @@ std::vector<std::string> NodeStatus::own_warnings(const NodeFacts& facts) const 
   std::ranges::move(reloader.certificate_warnings(), std::back_inserter(warnings));
   std::ranges::copy(flapping_watch.warnings(), std::back_inserter(warnings));
   std::ranges::copy(firmware.warnings, std::back_inserter(warnings));
+  std::ranges::copy(backups.warnings, std::back_inserter(warnings));
   if (const std::string text = denied_users.warning(clock.now()); !text.empty())
     warnings.push_back(text);
   if (const std::string text = backup_watch.warning(clock.wall()); !text.empty())
@@ -201,7 +203,7 @@ NodeFacts NodeStatus::gather() const {
       certificate_status(config, listeners, bridges, clock.wall());
   facts.expiries = certificates.expiries;
   facts.certificate_warnings = certificates.warnings;
-  facts.is_backup_overdue = !backup_watch.warning(clock.wall()).empty();
+  facts.is_backup_overdue = backups.is_overdue || !backup_watch.warning(clock.wall()).empty();
   facts.rule_switches = rules.switches();
   const storage::Committer::Stats stats = threads.committer->stats();
   facts.commits = {stats.commits, stats.units,        stats.bytes,

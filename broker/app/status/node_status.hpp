@@ -26,6 +26,7 @@ namespace naru::broker {
 
 class DeniedUsers;
 class Reloader;
+struct BackupHealth;
 struct CopyHealth;
 
 struct NodeStatus {
@@ -49,6 +50,7 @@ struct NodeStatus {
   const Reloader& reloader;
   const DeniedUsers& denied_users;
   const CopyHealth& firmware;
+  const BackupHealth& backups;
   RuleWatch rule_watch{};
   FlappingWatch flapping_watch{};
   BackupWatch backup_watch{config, store, threads};

@@ -7,6 +7,7 @@
 
 #include "broker/app/store/backup_series.hpp"
 #include "broker/app/store/node_id_text.hpp"
+#include "broker/services/backup/backup_health.hpp"
 #include "broker/text/format_utc.hpp"
 
 namespace naru::broker {
@@ -49,9 +50,7 @@ std::string BackupWatch::warning(WallMillis now) const {
   const std::string remedy =
       "; check the schedule, such as naru-backup.timer, and search the log for backup_failed";
   if (!found_->newest) return start + " has none that was taken with --keep" + remedy;
-  // The extra half lets a timer be late, and a backup take its time.
-  const auto age_max = static_cast<WallMillis>(config_.backup_interval.count()) * 3 / 2;
-  if (now <= *found_->newest + age_max) return {};
+  if (!is_backup_overdue(*found_->newest, config_.backup_interval, now)) return {};
   return start + " has none since " + format_utc("%Y-%m-%dT%H:%M:%SZ", *found_->newest) + remedy;
 }
 

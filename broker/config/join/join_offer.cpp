@@ -27,7 +27,7 @@ bool is_valid_offer(const JoinOffer& offer) {
   const auto is_safe_path = [](const OfferedPath& path) {
     return is_safe_name(path.name) && are_safe_files(path.files);
   };
-  return !offer.keys.empty() && offer.keys.size() <= 2 && std::ranges::all_of(offer.keys, is_key) &&
+  return offer.keys.size() <= 2 && std::ranges::all_of(offer.keys, is_key) &&
          !offer.configuration.empty() && are_safe_files(offer.configuration) &&
          std::ranges::all_of(offer.paths, is_safe_path);
 }
@@ -44,8 +44,14 @@ std::optional<JoinReply> decode_join_reply(BytesView bytes) {
   JoinReply reply;
   if (!decode_variant(bytes, reply)) return std::nullopt;
   const JoinOffer* const offer = std::get_if<JoinOffer>(&reply);
-  if (offer != nullptr && !is_valid_offer(*offer)) return std::nullopt;
+  if (offer != nullptr && (offer->keys.empty() || !is_valid_offer(*offer))) return std::nullopt;
   return reply;
+}
+
+std::optional<JoinOffer> decode_site_files(BytesView bytes) {
+  JoinOffer offer;
+  if (!decode_fields(bytes, offer) || !is_valid_offer(offer)) return std::nullopt;
+  return offer;
 }
 
 bool is_copied_option(std::string_view key) {

@@ -6,6 +6,8 @@
 // The name of a file is relative to the directory of the main configuration file, and cannot leave
 // that directory. So a member cannot make the joining machine write anywhere else.
 //
+// An encrypted backup stores an offer as the files of its site, so the fields are a stored format.
+//
 // No IO. Any thread.
 #pragma once
 
@@ -80,6 +82,8 @@ using JoinReply = std::variant<JoinOffer, JoinRefusal>;
 Bytes encode_join_reply(const JoinReply& reply);
 // An offer that it returns has a main file, one or two valid keys, and only safe names.
 std::optional<JoinReply> decode_join_reply(BytesView bytes);
+// The same for the fields of an offer in a backup, which has no key if it is of a single node.
+std::optional<JoinOffer> decode_site_files(BytesView bytes);
 
 // Returns true if the option names a file or directory that a join copies.
 bool is_copied_option(std::string_view key);

@@ -129,9 +129,9 @@ Result<JoinOffer> read_join_offer(const std::string& main_file) {
   const auto sources = read_config_sources(main_file);
   if (!sources) return sources.error();
   const ConfigOutcome parsed = parse_config(sources->front());
-  if (!parsed.ok() || parsed.config.cluster.name.empty())
-    return Error{Errc::invalid, main_file + " has errors, or no cluster section"};
-  auto keys = read_cluster_keys(parsed.config.cluster.key_file);
+  if (!parsed.ok()) return Error{Errc::invalid, main_file + " has errors; see `naru config check`"};
+  Result<std::vector<Bytes>> keys = std::vector<Bytes>{};
+  if (!parsed.config.cluster.name.empty()) keys = read_cluster_keys(parsed.config.cluster.key_file);
   if (!keys) return keys.error();
   OfferReader reader{fs::path{sources->front().name}.parent_path()};
   reader.offer.keys = std::move(*keys);

@@ -14,7 +14,7 @@ namespace naru::broker {
 // endings.
 Result<std::vector<SourceFile>> read_config_sources(const std::string& main_file);
 
-// Returns an offer without its members and host.
+// Returns an offer without its members and host. Without a cluster section it has no keys.
 Result<JoinOffer> read_join_offer(const std::string& main_file);
 
 }  // namespace naru::broker

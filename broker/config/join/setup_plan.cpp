@@ -93,7 +93,7 @@ class ConfigCopier {
   std::string adapt_listener(std::string_view value) const {
     std::string_view rest = value;
     const std::string_view port = take_word(rest);
-    if (take_word(rest) != offer_.host) return std::string{value};
+    if (offer_.host.empty() || take_word(rest) != offer_.host) return std::string{value};
     return std::format("{} {}{}", port, node_.address.host, rest);
   }
 
@@ -162,7 +162,8 @@ SetupPlan plan_copied_config(const std::vector<SourceFile>& own, const ClusterCo
   std::ranges::stable_partition(
       sources, [&](const SourceFile& file) { return !file.text.contains(copier.section); });
 
-  SetupPlan plan{{copier.directories.begin(), copier.directories.end()}, {key_file}};
+  SetupPlan plan{{copier.directories.begin(), copier.directories.end()}, {}};
+  if (!offer.keys.empty()) plan.files.push_back(key_file);
   for (auto& [path, content] : copier.named_files) plan.files.push_back({path, std::move(content)});
   std::ranges::move(sources, std::back_inserter(plan.files));
   return plan;

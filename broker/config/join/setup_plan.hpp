@@ -28,6 +28,7 @@ using PathExists = std::function<bool(const std::string& path)>;
 
 // Takes over a member's configuration and files. The machine keeps its data directory, socket and
 // log, and those TLS certificates and files outside the configuration directory that it has.
+// The configuration's files are the last of the plan. An offer without keys gives no key file.
 SetupPlan plan_copied_config(const std::vector<SourceFile>& own, const ClusterConfig& node,
                              const JoinOffer& offer, const PathExists& exists);
 

@@ -2,12 +2,14 @@
 #include "broker/services/backup/destination_thread.hpp"
 
 #include <boost/asio/co_spawn.hpp>
+#include <boost/asio/post.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <nlohmann/json.hpp>
 
 #include "broker/calls/control.hpp"
 #include "broker/records/change_record.hpp"
 #include "broker/records/record_calls.hpp"
+#include "broker/services/backup/low_priority.hpp"
 #include "broker/start/restore_terms.hpp"
 #include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"
@@ -31,6 +33,23 @@ Served<RecordDecision> name_owner(const RecordSet::Entry& known) {
 
 }  // namespace
 
+DestinationThread::DestinationThread(Control& control, RecordMirror& mirror,
+                                     std::unique_ptr<BackupDestination> destination)
+    : control_(control), mirror_(mirror), destination_(std::move(destination)) {
+  boost::asio::post(thread_, [] {
+    ::pthread_setname_np(::pthread_self(), "naru-upload");
+    lower_thread_priority();
+  });
+}
+
+Bytes DestinationThread::latest_restore() const {
+  Bytes latest;
+  if (!mirror_.records()) return latest;
+  storage::each_definition(*mirror_.records(), restore_kind,
+                           [&](const Bytes& name, BytesView) { latest = std::max(latest, name); });
+  return latest;
+}
+
 bool DestinationThread::is_writer() const { return control_.home_elsewhere(RecordSet::key) == 0; }
 
 awaitable<Result<void>> DestinationThread::run(Work work) {
@@ -47,6 +66,9 @@ awaitable<Result<Bytes>> DestinationThread::find_owner_id() {
     if (!known) co_return Error{Errc::unavailable, "this node cannot read the record set"};
     if (known->version != 0)
       co_return parse_json(known->value).value_or(Json::object()).value("id", Bytes{});
+    // The record would count as data, and keep a restore away from an empty node.
+    const Result<void> unclaimed = co_await run(&BackupDestination::check_unclaimed);
+    if (!unclaimed) co_return unclaimed.error();
     RecordChange change{backup_kind, Bytes{owner_record}, decide_at_once(name_owner)};
     const auto changed = co_await change_record(own_call(&control_, &mirror_), std::move(change));
     if (!changed) co_return Error{Errc::unavailable, reason_of(changed.error())};
@@ -58,10 +80,7 @@ awaitable<Result<void>> DestinationThread::claim() {
   if (!id) co_return id.error();
   const bool is_current = co_await mirror_.refresh();
   if (!is_current) co_return Error{Errc::unavailable, "this node cannot read the record set"};
-  BackupOwner owner{*id, {}};
-  storage::each_definition(*mirror_.records(), restore_kind, [&](const Bytes& name, BytesView) {
-    owner.restore = std::max(owner.restore, name);
-  });
+  const BackupOwner owner{*id, latest_restore()};
   Work work = [owner](BackupDestination& destination) { return destination.claim(owner); };
   co_return co_await run(std::move(work));
 }

@@ -21,11 +21,11 @@ class DestinationThread {
   using Work = std::function<Result<void>(BackupDestination&)>;
 
   DestinationThread(Control& control, RecordMirror& mirror,
-                    std::unique_ptr<BackupDestination> destination)
-      : control_(control), mirror_(mirror), destination_(std::move(destination)) {}
+                    std::unique_ptr<BackupDestination> destination);
 
   bool encrypts() const { return destination_->key().encrypts(); }
   bool is_writer() const;
+  Bytes latest_restore() const;  // BackupOwner::restore, by the mirror.
   // Confirms that this node is the writer, and runs BackupDestination::claim().
   awaitable<Result<void>> claim();
   awaitable<Result<void>> run(Work work);

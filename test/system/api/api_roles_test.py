@@ -172,6 +172,8 @@ ROUTES_BY_ROLE = {
         GET /v1/records/{kind}/{name}
         PUT /v1/records/{kind}/{name}
         DELETE /v1/records/{kind}/{name}
+        GET /v1/backups
+        POST /v1/backups
         GET /v1/store
         POST /v1/store/acknowledge
         POST /v1/store/backup

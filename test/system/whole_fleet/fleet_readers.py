@@ -20,9 +20,10 @@ NOT_READING = {
     "": "naru",
     "naru": "acl bench ca campaign cluster cmd config demo devices drain drill fleet import passwd "
     "pub retained rule store stream token user alert trip zone mapping context bans firmware "
-    "apply",
+    "apply backup",
     "naru acl": "delete set",
     "naru alert": "ack delete set",
+    "naru backup": "list now restore",  # backup_section_test.py has the section that they need.
     "naru bans": "add remove",
     "naru bench": "connect fan-in fan-out filters idle mixed offline pairs retained storm",
     "naru ca": "import init issue remove revoke template token",
@@ -473,6 +474,7 @@ def node_status(read, model):
     assert times == sorted(set(times))
     for store in (read.get("store"), read.json("store stat")):
         assert store["directory"].startswith(str(read.node.data))
+    assert "no backups are scheduled" in read.get("backups", status=409)["error"]
 
 
 @reader

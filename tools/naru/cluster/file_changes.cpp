@@ -32,10 +32,10 @@ void sync_parent(const fs::path& path) {
 }
 
 // Gives the file a second name and returns that, or an empty path if there is no such file.
-Result<fs::path> keep_earlier_file(const fs::path& path) {
+Result<fs::path> keep_earlier_file(const fs::path& path, const std::string& suffix) {
   for (unsigned number = 1;; ++number) {
     fs::path earlier = path;
-    earlier += number == 1 ? ".before-cluster" : ".before-cluster-" + std::to_string(number);
+    earlier += number == 1 ? suffix : suffix + '-' + std::to_string(number);
     if (::link(path.c_str(), earlier.c_str()) == 0) return earlier;
     if (errno == ENOENT) return fs::path{};
     if (errno != EEXIST) return write_error(earlier);
@@ -78,7 +78,7 @@ Result<void> FileChanges::make_directory(const fs::path& path) {
 Result<void> FileChanges::write(const fs::path& path, BytesView content) {
   if (const auto present = read_file(path.string()); present && *present == content) return {};
   if (auto made = make_directory(path.parent_path()); !made) return made;
-  const auto earlier = keep_earlier_file(path);
+  const auto earlier = keep_earlier_file(path, suffix_);
   if (!earlier) return earlier.error();
   const std::string draft = path.string() + ".draft";
   auto step = storage::write_synced_file(draft, content, 0600);

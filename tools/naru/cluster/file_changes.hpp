@@ -1,7 +1,7 @@
 // tools/naru/cluster/file_changes.hpp
 //
 // FileChanges writes the files of a SetupPlan, and can undo that. Each file is replaced atomically.
-// A file that it replaces stays beside the new one, as NAME.before-cluster.
+// A file that it replaces stays beside the new one, with a suffix.
 //
 // Does file IO. Lives on the one thread of naru.
 #pragma once
@@ -18,7 +18,7 @@ namespace naru::tools {
 class FileChanges {
  public:
   // Only the caller and `group`, which is narud's, can read what is written.
-  explicit FileChanges(gid_t group) : group_(group) {}
+  FileChanges(gid_t group, std::string suffix) : group_(group), suffix_(std::move(suffix)) {}
 
   // Call undo() after an error too.
   Result<void> apply(const broker::SetupPlan& plan);
@@ -39,6 +39,7 @@ class FileChanges {
   Result<void> share(const std::filesystem::path& path, mode_t mode) const;
 
   gid_t group_;
+  std::string suffix_;
   std::vector<Change> changes_;  // Oldest first.
 };
 

@@ -164,7 +164,7 @@ Result<broker::ClusterConfig> choose_section(const std::string& cluster, const N
 Result<void> enter_cluster(LocalNode& node, const NodeState& before, const broker::SetupPlan& plan,
                            Entry entry) {
   if (before.kind == StateKind::member) return {};
-  FileChanges changes{node.group()};
+  FileChanges changes{node.group(), ".before-cluster"};
   if (before.kind == StateKind::alone) {
     auto step = changes.apply(plan);
     if (step) step = check_new_config(node, before, entry);
