@@ -136,6 +136,7 @@ if(NARU_FUZZ)
   target_link_libraries(replication_fuzz PRIVATE broker_replication broker_app_store
                                                  storage_kv_models)
   target_link_libraries(config_fuzz PRIVATE broker_config)
+  target_link_libraries(decision_fuzz PRIVATE broker_backup)
   target_link_libraries(join_fuzz PRIVATE broker_config_join)
   target_link_libraries(backup_fuzz PRIVATE broker_backup broker_config_join)
   target_link_libraries(sink_service_fuzz PRIVATE broker_config)

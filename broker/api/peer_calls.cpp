@@ -6,6 +6,7 @@
 #include "broker/api/clients/delivery_explanation.hpp"
 #include "broker/api/devices/unknown_names.hpp"
 #include "broker/calls/peer_call.hpp"
+#include "broker/services/backup/decision_notes.hpp"
 #include "broker/services/bans/ban_records.hpp"
 #include "broker/services/campaigns/rollout_calls.hpp"
 #include "broker/services/commands/command_calls.hpp"
@@ -56,6 +57,7 @@ constexpr std::array peer_call_rows{
     row_of<MeasureYield>(),
     row_of<ApplyGiveWay>(),
     row_of<CountBanned>(),
+    row_of<StoreDecision>(RecordSet::key),
     row_of<StoreLogout>(RecordSet::key),
 };
 

@@ -217,7 +217,7 @@ constexpr auto rows = std::to_array<RouteRow>({
   {"DELETE", "v1/devices/{device}", erase_device, Role::admin,
    {"eraseDevice", "Erase a device, or its records of a time range", "DeviceErased"},
    "from to all any_key",
-   {.key = owner, .before = check_erasure}},
+   {.key = owner, .before = check_erasure, .after = note_erasure}},
   {"GET", "v1/devices/{device}/tags", get_tags, Role::viewer,
    {"getTags", "Read the tags of a device", "Tags"}, "", {.key = owner, .checks_device = true}},
   {"PUT", "v1/devices/{device}/tags", change_tags, Role::commander,

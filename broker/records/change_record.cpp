@@ -4,8 +4,8 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/calls/control.hpp"
+#include "broker/config/record_kinds.hpp"
 #include "broker/records/record_calls.hpp"
-#include "broker/records/record_kinds.hpp"
 #include "broker/records/record_mirror.hpp"
 
 namespace naru::broker {

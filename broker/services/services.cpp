@@ -9,6 +9,8 @@
 #include "broker/records/record_mirror.hpp"
 #include "broker/services/audit/audit_log.hpp"
 #include "broker/services/backup/backup_schedule.hpp"
+#include "broker/services/backup/decision_shipper.hpp"
+#include "broker/services/backup/erasure_replay.hpp"
 #include "broker/services/bans/ban_keeper.hpp"
 #include "broker/services/campaigns/campaign_runner.hpp"
 #include "broker/services/commands/published_commands.hpp"
@@ -34,6 +36,7 @@ struct Services::Parts {
 
   void on_changes(const RecordMirror::Records& changes) {
     limited_tokens.update(changes);
+    if (decisions) decisions->on_changes(changes);
     if (access.registry == nullptr || !access.registry->update(changes)) return;
     post_to_all(shards, [](ShardCore& core) {
       core.front().device_access().review();
@@ -72,7 +75,9 @@ struct Services::Parts {
   BanKeeper bans{control, mirror, audit};
   TokenKeeper tokens{control, mirror};
   MetricHistory history{control};
-  // These three have timers, sockets or coroutines of shard 0, so close() destroys them.
+  ErasureReplay erasures{call, mirror, access.serve_route};
+  // These four have timers, sockets or coroutines of shard 0, so close() destroys them.
+  std::unique_ptr<DecisionShipper> decisions;  // Null unless the section `backup` has a key.
   std::unique_ptr<CampaignRunner> campaigns =
       std::make_unique<CampaignRunner>(first.context(), control);
   std::unique_ptr<FirmwareService> firmware;     // Null without firmware_url.
@@ -85,6 +90,12 @@ Services::Services(LocalConnect connect) : connect_(std::move(connect)) {}
 Services::~Services() = default;
 
 RecordMirror& Services::mirror() { return parts_->mirror; }
+
+Bytes Services::decision_warning() const {
+  return parts_ && parts_->decisions ? parts_->decisions->warning() : Bytes{};
+}
+
+Bytes Services::erasure_problem() const { return parts_ ? parts_->erasures.problem() : Bytes{}; }
 
 Result<void> Services::open(const Config& config, const Shards& shards, Control& control,
                             Access access) {
@@ -105,6 +116,13 @@ Result<void> Services::open(const Config& config, const Shards& shards, Control&
           .registry = parts.access.registry,
           .firmware = parts.firmware ? &parts.firmware->files() : nullptr,
           .backups = parts.backups.get()};
+  if (!config.backup.encryption_keyfile.empty()) {
+    auto destination = BackupDestination::open(config.backup);
+    if (!destination) return destination.error();
+    parts.decisions =
+        std::make_unique<DecisionShipper>(control, parts.mirror, std::move(*destination));
+    set_.decisions = parts.decisions.get();
+  }
   if (set_.registry != nullptr)
     parts.provisioner = std::make_unique<Provisioner>(control, parts.mirror, set_);
   return {};
@@ -116,9 +134,15 @@ void Services::start(bool has_api_listener) {
   parts.call.request.abandoned = [&parts] { return parts.is_stopped; };
   parts.published = std::make_unique<PublishedCommands>(parts.call, parts.config.api_request_rate);
   // A single node has the records itself, so no valid token is ever turned down.
-  if (parts.config.cluster.name.empty())
+  if (parts.config.cluster.name.empty()) {
     boost::asio::co_spawn(parts.first.context(), parts.mirror.refresh(), boost::asio::use_future)
         .wait();
+    // No client reads what a restore has brought back.
+    boost::asio::co_spawn(parts.first.context(), parts.erasures.try_all(), boost::asio::use_future)
+        .wait();
+  }
+  parts.spawn(parts.erasures.run());
+  if (parts.decisions) parts.spawn(parts.decisions->run());
   parts.spawn(parts.mirror.follow(has_api_listener || parts.provisioner || parts.firmware));
   parts.spawn(parts.campaigns->run());
   if (parts.backups) parts.spawn(parts.backups->run());
@@ -135,6 +159,7 @@ void Services::stop() {
   parts_->mirror.stop();
   parts_->campaigns->stop();
   parts_->history.stop();
+  if (parts_->decisions) parts_->decisions->stop();
   if (parts_->provisioner) parts_->provisioner->stop();
   if (parts_->firmware) parts_->firmware->stop();
   if (parts_->backups) parts_->backups->stop();
@@ -143,6 +168,7 @@ void Services::stop() {
 void Services::close() {
   if (!parts_) return;
   parts_->backups.reset();
+  parts_->decisions.reset();
   parts_->firmware.reset();
   parts_->campaigns.reset();
 }

@@ -2,8 +2,8 @@
 //
 // Services owns, starts and stops what runs on shard 0 without a request: the mirror of the
 // records, campaigns, the keepers of bans and tokens, the history of metrics, provisioning,
-// firmware, scheduled backups, and the commands that MQTT clients publish. Routes reach them
-// through set().
+// firmware, scheduled backups, the shipping and replay of decisions, and the commands that MQTT
+// clients publish. Routes reach them through set().
 //
 // Owned by Node. Called on the main thread, except where a function says otherwise. Shard 0 must
 // end before close().
@@ -36,6 +36,7 @@ class Services {
     const Gate* gate = nullptr;
     DeviceRegistry* registry = nullptr;    // Null without a device CA.
     std::function<Millis()> flapping_ban;  // Returns the option's present value.
+    Serve serve_route;                     // See ErasureReplay.
   };
   void set_config_file(Bytes path) { config_file_ = std::move(path); }  // Before open().
   // Makes the services. The arguments must outlive them, and every other function needs this first.
@@ -45,6 +46,9 @@ class Services {
   // Both values are read on shard 0. They are empty before open().
   const CopyHealth& firmware_health() const { return firmware_health_; }
   const BackupHealth& backup_health() const { return backup_health_; }
+  // Both are empty if there is nothing to report. Called on shard 0.
+  Bytes decision_warning() const;
+  Bytes erasure_problem() const;
 
   void start(bool has_api_listener);
   Result<void> serve_firmware(std::vector<PublicSocket> sockets);

@@ -24,6 +24,8 @@ inline constexpr Feature late_uploads{6, "noting when late reports were received
 // At version 5 a client without an id ends its user's session if another node leads the lane.
 inline constexpr Feature spared_sessions{6, "connecting beside a persistent session"};
 inline constexpr Feature join_tokens{6, "joining with a token"};
+// At version 5 erasures and cancellations are not noted for the destination of backups.
+inline constexpr Feature noted_decisions{6, "noting erasures and cancellations"};
 inline constexpr Feature node_firmware{6, "keeping firmware on the nodes of a cluster"};
 inline constexpr Feature scheduled_backups{6, "the section backup"};
 

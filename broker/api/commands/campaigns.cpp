@@ -12,6 +12,7 @@
 #include "broker/api/devices/unknown_names.hpp"
 #include "broker/calls/ask.hpp"
 #include "broker/calls/control.hpp"
+#include "broker/services/backup/decision_notes.hpp"
 #include "broker/services/campaigns/campaign_progress.hpp"
 #include "broker/services/campaigns/campaign_runner.hpp"
 #include "broker/services/campaigns/rollout_calls.hpp"
@@ -396,6 +397,9 @@ Answer cancel_campaign(Call call) {
     campaign->stage = Campaign::Stage::cancelled;
     is_cancelled = co_await write_campaign(call.control, &*campaign);
     call.services->campaigns->wake();
+    Decision decision;
+    decision.campaigns.push_back(campaign->id);
+    if (is_cancelled) co_await note_decision(call, std::move(decision));
   }
   if (!is_cancelled) co_return not_committed();
   co_return refuse(503,

@@ -8,6 +8,7 @@
 #include "broker/api/commands/command_routes.hpp"
 #include "broker/calls/ask.hpp"
 #include "broker/calls/peer_call.hpp"
+#include "broker/services/backup/decision_notes.hpp"
 #include "broker/services/commands/command_request.hpp"
 #include "broker/services/commands/request_caller.hpp"
 #include "broker/services/commands/submit_command.hpp"
@@ -162,6 +163,11 @@ Answer cancel_command(Call call) {
   auto committing = call.control->commit(call.control->shard_of(device), std::move(cancel));
   const bool committed = co_await std::move(committing);
   if (!committed) co_return not_committed();
+  if (*cancelled) {
+    Decision decision;
+    decision.commands.push_back({device, id});
+    co_await note_decision(call, std::move(decision));
+  }
   auto asking = ask_command(call.control, device, id);
   const MaybeCommand row = co_await std::move(asking);
   if (!row) co_return no_such_command(device, id);

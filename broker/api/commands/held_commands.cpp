@@ -12,6 +12,7 @@
 #include "broker/calls/lane_calls.hpp"
 #include "broker/calls/query_times.hpp"
 #include "broker/net/http/json_text.hpp"
+#include "broker/services/backup/decision_notes.hpp"
 #include "broker/services/campaigns/campaign_store.hpp"
 #include "broker/session/leader/lane_commands.hpp"
 #include "broker/shard/shard_core.hpp"
@@ -73,13 +74,28 @@ Json held_campaign_part(const Campaign& campaign) {
       {"count", 1}, {"commands", Json::array({listed})}, {"earliest_time", campaign.created_at}};
 }
 
-// Returns nothing if a change was not committed.
-awaitable<std::optional<std::size_t>> decide_here(Control* control, bool releases) {
+// Adds the held commands that the shard has just cancelled, in notes of a bounded size.
+void add_cancelled(ShardCore& core, const CommandHolds::Names& held, std::vector<Decision>& notes) {
+  constexpr std::size_t commands_per_note = 200;
+  for (const auto& [device, id] : held) {
+    LaneState& lane = core.lanes().lane(cluster::lane_of(device));
+    const CommandRow* const row = core.lanes().commands().latest(lane, device, id);
+    if (row == nullptr || state_of(*row) != CommandState::cancelled) continue;
+    if (notes.empty() || notes.back().commands.size() == commands_per_note) notes.emplace_back();
+    notes.back().commands.push_back({device, id});
+  }
+}
+
+// Returns nothing if a change was not committed. Adds the cancellations to `notes`.
+awaitable<std::optional<std::size_t>> decide_here(Control* control, bool releases,
+                                                  std::shared_ptr<std::vector<Decision>> notes) {
   const auto count = std::make_shared<std::size_t>(0);
   const std::function<bool(ShardCore&, std::uint64_t)> decide =
-      [count, releases](ShardCore& core, std::uint64_t request) {
+      [count, releases, notes](ShardCore& core, std::uint64_t request) {
         const Bytes device = core.lanes().commands().holds().find_any_device();
+        const CommandHolds::Names held = core.lanes().commands().holds().names();
         *count += core.lanes().commands().decide_held(releases);
+        if (!releases) add_cancelled(core, held, *notes);
         if (!device.empty()) core.lanes().await_commits(device, request);
         return !device.empty();
       };
@@ -92,6 +108,7 @@ awaitable<std::optional<std::size_t>> decide_here(Control* control, bool release
     each.stage = releases ? Campaign::Stage::running : Campaign::Stage::cancelled;
     const bool is_written = co_await write_campaign(control, &each);
     if (!is_written) co_return std::nullopt;
+    if (!releases) notes->emplace_back().campaigns.push_back(each.id);
     ++*count;
   }
   if (releases) control->accept_clock();
@@ -131,7 +148,12 @@ Answer decide_everywhere(Call call, bool releases) {
     std::optional<HttpResponse> refusal = co_await refuse_slow_clock(&call);
     if (refusal) co_return std::move(*refusal);
   }
-  const std::optional<std::size_t> own = co_await decide_here(call.control, releases);
+  const auto notes = std::make_shared<std::vector<Decision>>();
+  const std::optional<std::size_t> own = co_await decide_here(call.control, releases, notes);
+  for (Decision& each : *notes) {
+    const bool is_noted = co_await note_decision(call, std::move(each));
+    if (!is_noted) break;  // Each further one would wait as long.
+  }
   if (is_local(call.request)) co_return own ? reply(Json{{"count", *own}}) : not_committed();
   // A release also accepts the clock of a node that leads no lane.
   const OtherNodes others =

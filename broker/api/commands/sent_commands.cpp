@@ -10,6 +10,7 @@
 
 #include "broker/api/commands/command_routes.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/services/backup/decision_notes.hpp"
 #include "broker/services/campaigns/campaign_runner.hpp"
 #include "broker/services/set/service_set.hpp"
 #include "storage/base/base64.hpp"
@@ -40,7 +41,7 @@ Result<SenderFilter> parse_sender_filter(const Query& query) {
 }
 
 struct StoppedCampaigns {
-  std::uint64_t cancelled = 0;
+  std::vector<Bytes> cancelled;  // Ids.
   SparedCommands spared{.ids = {}, .is_only_paused = true};
   std::uint64_t paused = 0;
   bool is_stored = true;  // Cleared if a campaign could still send more commands.
@@ -69,7 +70,7 @@ awaitable<std::optional<StoppedCampaigns>> stop_campaigns_of(const Call* call, S
     } else {
       campaign.stage = Campaign::Stage::cancelled;
       is_stored = co_await write_campaign(call->control, &campaign);
-      stopped.cancelled += is_stored ? 1 : 0;
+      if (is_stored) stopped.cancelled.push_back(campaign.id);
     }
     stopped.is_stored = stopped.is_stored && is_stored;
     call->services->campaigns->wake();
@@ -87,12 +88,15 @@ Json SenderCancellation::to_json() const {
 awaitable<SenderCancellation> cancel_work_of(Call call, SenderFilter sender,
                                              SenderRollouts rollouts) {
   SenderCancellation done;
+  Decision decision{.sender = sender.name, .token_id = sender.token_id};
   const std::function<bool()> never = [] { return false; };
   for (const Patience patience{never, sender_cancel_seconds}; !patience.over();) {
     const std::optional<StoppedCampaigns> stopped =
         co_await stop_campaigns_of(&call, sender, rollouts);
     if (!stopped) break;
-    done.campaigns += stopped->cancelled;
+    std::ranges::copy(stopped->cancelled, std::back_inserter(decision.campaigns));
+    decision.spared = stopped->spared.ids;
+    done.campaigns = decision.campaigns.size();
     done.paused_rollouts = stopped->paused;
     const SentCounts counts =
         co_await count_sent_commands(call.control, sender, true, stopped->spared);
@@ -106,6 +110,7 @@ awaitable<SenderCancellation> cancel_work_of(Call call, SenderFilter sender,
     }
     co_await Patience::pause();
   }
+  co_await note_decision(std::move(call), std::move(decision));
   co_return done;
 }
 

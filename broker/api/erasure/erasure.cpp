@@ -12,6 +12,7 @@
 #include "broker/calls/lane_calls.hpp"
 #include "broker/calls/query_times.hpp"
 #include "broker/mqtt/topics.hpp"
+#include "broker/services/backup/decision_notes.hpp"
 #include "broker/session/context/device_names.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "broker/text/date_alone.hpp"
@@ -176,6 +177,17 @@ Answer erase_device(Call call) {
   co_return refuse(503,
                    "the erasure is incomplete, because a lane has no leader or no disk space; see "
                    "naru status, and repeat the request");
+}
+
+Answer note_erasure(Call call, HttpResponse response) {
+  const auto scope = read_erasure_scope(call.request);
+  if (response.status != 200 || !scope) co_return response;
+  Decision decision{.erasure = *scope};
+  const bool is_noted = co_await note_decision(std::move(call), std::move(decision));
+  if (is_noted) co_return response;
+  co_return refuse(503,
+                   "the data is erased, but a restore would bring it back, because the erasure "
+                   "could not be noted; see naru status, and repeat the request");
 }
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.

@@ -6,7 +6,7 @@
 #include "broker/config/alert_definitions.hpp"
 #include "broker/config/alert_streams.hpp"
 #include "broker/config/definition_merge.hpp"
-#include "broker/records/record_kinds.hpp"
+#include "broker/config/record_kinds.hpp"
 #include "broker/services/tokens/api_token.hpp"
 #include "storage/base/log.hpp"
 

@@ -13,6 +13,7 @@
 #include "broker/net/socket/descriptor_reserve.hpp"
 #include "broker/services/backup/backup_health.hpp"
 #include "broker/services/firmware/copy_health.hpp"
+#include "broker/services/services.hpp"
 #include "storage/tables/journal.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -76,6 +77,7 @@ std::vector<std::string> gather_own_problems(const NodeStatus& node,
   add(definition_problems(node));
   add(node.rule_watch.problems());
   add(node.firmware.problems);
+  add({node.services.erasure_problem()});
   if (node.store.erasures.is_scrub_overdue) {
     add(
         {"erased data is still in this node's files, because its scrub fails or is overdue; see "
@@ -177,6 +179,7 @@ std::vector<std::string> NodeStatus::own_warnings(const NodeFacts& facts) const 
   std::ranges::copy(flapping_watch.warnings(), std::back_inserter(warnings));
   std::ranges::copy(firmware.warnings, std::back_inserter(warnings));
   std::ranges::copy(backups.warnings, std::back_inserter(warnings));
+  if (const std::string text = services.decision_warning(); !text.empty()) warnings.push_back(text);
   if (const std::string text = denied_users.warning(clock.now()); !text.empty())
     warnings.push_back(text);
   if (const std::string text = backup_watch.warning(clock.wall()); !text.empty())

@@ -27,6 +27,7 @@ namespace naru::broker {
 class DeniedUsers;
 class Reloader;
 struct BackupHealth;
+class Services;
 struct CopyHealth;
 
 struct NodeStatus {
@@ -51,6 +52,7 @@ struct NodeStatus {
   const DeniedUsers& denied_users;
   const CopyHealth& firmware;
   const BackupHealth& backups;
+  const Services& services;
   RuleWatch rule_watch{};
   FlappingWatch flapping_watch{};
   BackupWatch backup_watch{config, store, threads};

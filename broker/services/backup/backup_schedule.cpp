@@ -5,6 +5,7 @@
 #include <boost/asio/detached.hpp>
 
 #include "broker/backup/backup_upload.hpp"
+#include "broker/backup/decision_log.hpp"
 #include "broker/calls/control.hpp"
 #include "broker/config/join/offer_files.hpp"
 #include "broker/text/format_utc.hpp"
@@ -207,7 +208,10 @@ awaitable<Result<StoredBackups>> BackupSchedule::stage_and_upload() {
 
 awaitable<Result<void>> BackupSchedule::prune(StoredBackups backups) {
   const auto work = [backups, keep = section_.keep](BackupDestination& destination) {
-    return prune_backups(destination, backups, keep);
+    Result<StoredBackups> left = prune_backups(destination, backups, keep);
+    if (!left || left->empty() || left->front().is_damaged) return left;
+    const Result<void> pruned = prune_decisions(destination, left->front().head.taken_at);
+    return pruned ? left : Result<StoredBackups>{pruned.error()};
   };
   Result<StoredBackups> kept = co_await compute_on<StoredBackups>(&thread_, work);
   if (!kept)

@@ -61,6 +61,7 @@ awaitable<void> FirmwareCopies::run_round() {
   fetcher_.set_wanted(wanted_copies(facts_));
   facts_.failures = fetcher_.failures();
   report();
+  if (files_.copies == nullptr) co_return;  // A single node only reports the files that it lacks.
   const auto executor = co_await boost::asio::this_coro::executor;
   boost::asio::co_spawn(executor, fetcher_.run(), boost::asio::detached);
   co_await delete_obsolete();

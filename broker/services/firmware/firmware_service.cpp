@@ -61,23 +61,24 @@ Result<std::unique_ptr<FirmwareService>> FirmwareService::open(const Config& con
   if (!config.firmware_bucket.empty()) {
     const auto bucket = open_firmware_bucket(config);
     if (!bucket) return bucket.error();
-    return std::make_unique<FirmwareService>(*bucket, nullptr, first, host);
+    return std::make_unique<FirmwareService>(*bucket, nullptr, false, first, host);
   }
   const auto directory = open_firmware_directory(config);
   if (!directory) return directory.error();
-  return std::make_unique<FirmwareService>(
-      *directory, config.cluster.name.empty() ? nullptr : *directory, first, host);
+  return std::make_unique<FirmwareService>(*directory, *directory, !config.cluster.name.empty(),
+                                           first, host);
 }
 
 FirmwareService::FirmwareService(const std::shared_ptr<FirmwareStore>& store,
-                                 const std::shared_ptr<DirectoryStore>& replicated, Shard& first,
-                                 FirmwareCopies::Host host)
+                                 const std::shared_ptr<DirectoryStore>& directory,
+                                 bool is_clustered, Shard& first, FirmwareCopies::Host host)
     : first_(first),
       store_(store),
       files_(store),
-      copies_(replicated ? std::make_unique<FirmwareCopies>(host, files_, replicated) : nullptr),
-      downloads_(store, download_finder(first, host), download_relay(first, copies_.get())) {
-  files_.copies = copies_.get();
+      copies_(directory ? std::make_unique<FirmwareCopies>(host, files_, directory) : nullptr),
+      downloads_(store, download_finder(first, host),
+                 download_relay(first, is_clustered ? copies_.get() : nullptr)) {
+  if (is_clustered) files_.copies = copies_.get();
 }
 
 Result<void> FirmwareService::start(std::vector<PublicSocket> sockets) {

@@ -1,7 +1,7 @@
 // broker/services/firmware/firmware_service.hpp
 //
-// FirmwareService builds the store of firmware files, the server of their downloads, and in a
-// cluster without a bucket the FirmwareCopies.
+// FirmwareService builds the store of firmware files, the server of their downloads, and without
+// a bucket the FirmwareCopies.
 //
 // Owned by Services. Called on the main thread, except where a function says otherwise.
 #pragma once
@@ -19,9 +19,9 @@ class FirmwareService {
   // `first` is shard 0. Returns null without firmware_url.
   static Result<std::unique_ptr<FirmwareService>> open(const Config& config, Shard& first,
                                                        FirmwareCopies::Host host);
-  // `replicated` is the store again if the nodes copy its files, and otherwise null.
+  // `directory` is the store again unless that is a bucket, and otherwise null.
   FirmwareService(const std::shared_ptr<FirmwareStore>& store,
-                  const std::shared_ptr<DirectoryStore>& replicated, Shard& first,
+                  const std::shared_ptr<DirectoryStore>& directory, bool is_clustered, Shard& first,
                   FirmwareCopies::Host host);
 
   FirmwareFiles& files() { return files_; }
@@ -33,7 +33,7 @@ class FirmwareService {
   Shard& first_;
   const std::shared_ptr<FirmwareStore> store_;
   FirmwareFiles files_;
-  const std::unique_ptr<FirmwareCopies> copies_;  // Null on a single node, and with a bucket.
+  const std::unique_ptr<FirmwareCopies> copies_;  // Null with a bucket.
   DownloadServer downloads_;
 };
 

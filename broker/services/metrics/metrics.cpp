@@ -53,6 +53,7 @@ constexpr auto node_rows = std::to_array<MetricRow<NodeStats>>({
   {&N::store_buffers,      "naru_store_buffer_bytes",      gauge,   "Bytes in the write-ahead log and in memory that are not yet flushed to a table."},
   {&N::writes_stopped,     "naru_store_writes_stopped",    gauge,   "1 while a write stall in the store blocks commits."},
   {&N::backup_overdue,     "naru_backup_overdue",          gauge,   "1 while a scheduled backup has failed or is overdue. With the section backup, only the node that takes the backups reports it."},
+  {&N::decisions_waited,   "naru_backup_decisions_lag_seconds", gauge, "Age of the oldest decision that has not reached the destination of backups."},
 });
 
 constexpr auto stream_rows = std::to_array<MetricRow<StreamTotals>>({

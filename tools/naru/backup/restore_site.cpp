@@ -3,10 +3,12 @@
 
 #include "broker/app/reload/config_check.hpp"
 #include "broker/app/store/cluster_restore.hpp"
+#include "broker/backup/decision_log.hpp"
 #include "tools/naru/backup/restore_target.hpp"
 #include "tools/naru/backup/site_files.hpp"
 #include "tools/naru/cli/time_argument.hpp"
 #include "tools/naru/cluster/file_changes.hpp"
+#include "tools/naru/store/restore_result.hpp"
 
 namespace naru::tools {
 namespace {
@@ -64,7 +66,9 @@ Result<broker::BackupFacts> SiteRestore::restore_data(const broker::BackupManife
               " bytes");
   const auto fetched = broker::fetch_backup_files(*source.destination, manifest, work / "backup");
   if (!fetched) return suggest_other_backup(fetched.error());
-  const broker::RestoreTerms terms{.holds_commands = true};
+  broker::RestoreTerms terms;
+  if (source.destination->key().encrypts())
+    terms.replay = broker::replay_from(*source.destination, until);
   auto restored = backup.head.is_cluster
                       ? broker::restore_cluster(work / "backup", work / "data", terms)
                       : broker::restore_backup(work / "backup", work / "data", terms);
@@ -124,6 +128,7 @@ Outcome SiteRestore::run(const Invocation& invocation) const {
                     {"taken_at", format_time(restored->taken_at)},
                     {"held_commands", restored->held_commands}},
                invocation.json);
+  print_restore_result(*restored, data);
   return start_node(target);
 }
 

@@ -1,5 +1,5 @@
-// broker/records/record_kinds.cpp
-#include "broker/records/record_kinds.hpp"
+// broker/config/record_kinds.cpp
+#include "broker/config/record_kinds.hpp"
 
 #include <algorithm>
 #include <array>
@@ -15,6 +15,8 @@ constexpr auto record_kinds = std::to_array<RecordKind>({
     {"$alert", RecordKind::Copy::disk},
     {"$backup", RecordKind::Copy::memory, feature::scheduled_backups},
     {"$ban", RecordKind::Copy::disk},
+    {"$decision", RecordKind::Copy::memory, feature::noted_decisions},
+    {"$erasure", RecordKind::Copy::memory, feature::noted_decisions},
     {"$firmware", RecordKind::Copy::memory},
     {"$identity", RecordKind::Copy::memory},
     {"$join", RecordKind::Copy::memory, feature::join_tokens},

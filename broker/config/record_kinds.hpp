@@ -1,4 +1,4 @@
-// broker/records/record_kinds.hpp
+// broker/config/record_kinds.hpp
 //
 // The table of the kinds of record that every node mirrors. A new kind needs one row in it.
 //
