@@ -113,6 +113,7 @@ naru_library(services/campaigns COLD PCH shard)
 naru_library(services/provisioning COLD PCH shard)
 naru_library(services/firmware WITH broker_services_provisioning)
 naru_library(services/backup COLD PCH shard)
+naru_library(services/erasure WITH broker_services_backup)
 naru_library(services WITH broker_services_provisioning)
 
 naru_library(api/schema COLD)

@@ -7,6 +7,7 @@
 #include "broker/api/devices/unknown_names.hpp"
 #include "broker/calls/peer_call.hpp"
 #include "broker/services/backup/decision_notes.hpp"
+#include "broker/services/backup/erasure_replay.hpp"
 #include "broker/services/bans/ban_records.hpp"
 #include "broker/services/campaigns/rollout_calls.hpp"
 #include "broker/services/commands/command_calls.hpp"
@@ -57,6 +58,7 @@ constexpr std::array peer_call_rows{
     row_of<MeasureYield>(),
     row_of<ApplyGiveWay>(),
     row_of<CountBanned>(),
+    row_of<RepeatErasure>(),
     row_of<StoreDecision>(RecordSet::key),
     row_of<StoreLogout>(RecordSet::key),
 };

@@ -29,11 +29,11 @@ std::uint64_t leading_number(BytesView text) {
 
 }  // namespace
 
-std::optional<PartName> PartName::parse(std::uint64_t run, BytesView last) {
-  PartName name{run, leading_number(last)};
+std::optional<PartName> PartName::parse(std::uint64_t of_run, BytesView last) {
+  PartName name{of_run, leading_number(last)};
   if (const std::size_t dash = last.find('-'); dash != BytesView::npos)
     name.snapshot_at = leading_number(last.substr(dash + 1));
-  if (name.text() != run_folder(run).append("/").append(last)) return std::nullopt;
+  if (name.text() != run_folder(of_run).append("/").append(last)) return std::nullopt;
   return name;
 }
 

@@ -45,7 +45,7 @@ struct PartName {
   WallMillis snapshot_at = 0;  // 0 unless the part completes the snapshot.
 
   // `last` is the name within the run's folder.
-  static std::optional<PartName> parse(std::uint64_t run, BytesView last);
+  static std::optional<PartName> parse(std::uint64_t of_run, BytesView last);
   Bytes text() const;
 };
 

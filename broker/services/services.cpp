@@ -75,7 +75,7 @@ struct Services::Parts {
   BanKeeper bans{control, mirror, audit};
   TokenKeeper tokens{control, mirror};
   MetricHistory history{control};
-  ErasureReplay erasures{call, mirror, access.serve_route};
+  ErasureReplay erasures{call, mirror};
   // These four have timers, sockets or coroutines of shard 0, so close() destroys them.
   std::unique_ptr<DecisionShipper> decisions;  // Null unless the section `backup` has a key.
   std::unique_ptr<CampaignRunner> campaigns =

@@ -36,7 +36,6 @@ class Services {
     const Gate* gate = nullptr;
     DeviceRegistry* registry = nullptr;    // Null without a device CA.
     std::function<Millis()> flapping_ban;  // Returns the option's present value.
-    Serve serve_route;                     // See ErasureReplay.
   };
   void set_config_file(Bytes path) { config_file_ = std::move(path); }  // Before open().
   // Makes the services. The arguments must outlive them, and every other function needs this first.

@@ -51,6 +51,8 @@ ConsumerPut record_totals_body(std::uint64_t newest, std::uint64_t count) {
 
 std::optional<RecordRow> parse_record_row(BytesView stream, BytesView consumer, BytesView cursor) {
   if (stream != record_rows_stream || !consumer.starts_with('\0')) return std::nullopt;
+  // After a restore, every stream has a row for its gaps, whose name starts with two zero bytes.
+  if (consumer.substr(1).starts_with('\0')) return std::nullopt;
   ByteReader in{cursor};
   return RecordRow{consumer.substr(1), in.u64(), in.rest()};
 }

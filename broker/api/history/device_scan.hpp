@@ -6,9 +6,9 @@
 // A coroutine on shard 0. It holds one record at a time, and ends with the caller's patience.
 #pragma once
 
-#include "broker/api/streams/stream_start.hpp"
 #include "broker/calls/call.hpp"
 #include "broker/calls/control.hpp"
+#include "broker/services/streams/stream_start.hpp"
 
 namespace naru::broker {
 

@@ -9,9 +9,9 @@
 
 #include "broker/api/sinks/resend_count.hpp"
 #include "broker/api/sinks/sink_routes.hpp"
-#include "broker/api/streams/rewind_point.hpp"
 #include "broker/calls/ask.hpp"
 #include "broker/calls/lane_calls.hpp"
+#include "broker/services/streams/rewind_point.hpp"
 #include "broker/session/leader/lane_streams.hpp"
 #include "broker/shard/shard_core.hpp"
 

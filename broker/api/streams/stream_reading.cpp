@@ -6,9 +6,9 @@
 #include <nlohmann/json.hpp>
 
 #include "broker/api/streams/stream_routes.hpp"
-#include "broker/api/streams/stream_start.hpp"
 #include "broker/calls/ask.hpp"
 #include "broker/services/audit/audit_message.hpp"
+#include "broker/services/streams/stream_start.hpp"
 #include "broker/session/leader/lane_streams.hpp"
 #include "broker/shard/shard_core.hpp"
 

@@ -14,12 +14,6 @@ namespace {
 
 constexpr std::size_t default_api_connections = 1'024, default_download_connections = 4'096;
 
-Answer serve_own_request(Call call) {
-  const RouteRow* const row = choose_route(call.request.method, call.request.path).row;
-  if (row != nullptr) co_return co_await run_route(std::move(call), row);
-  co_return refuse(400, "the request has no route");
-}
-
 Screen screen_of(const Config& config, std::shared_ptr<ApiGuard> guard) {
   std::optional<DashboardFiles> files;
   if (config.dashboard) {
@@ -89,7 +83,7 @@ Result<void> ApiEndpoint::start(const Config& config, const std::vector<OpenList
   first_ = shards.front().get();
   gate_ = &gate;
   Services::Access access{&gate, gate.device_registry().get(),
-                          [&gate] { return gate.flapping_ban(); }, serve_own_request};
+                          [&gate] { return gate.flapping_ban(); }};
   if (auto opened = services_.open(config, shards, control, std::move(access)); !opened)
     return opened;
   boost::asio::io_context& io = first_->context();

@@ -81,7 +81,8 @@ Result<void> Sinks::start(const Config& config, const storage::KvStore& store, S
   paused_ = paused->names;
   store_ = &store;
   node_ = std::move(node);
-  awaits_pauses_ = node_.is_replicated;
+  // A member without replication does not wait, because the record set may be unreachable for long.
+  awaits_pauses_ = node_.is_replicated || config.cluster.name.empty();
   apply(config.sinks);
   return {};
 }

@@ -56,7 +56,7 @@ class Sinks final : public SinkHost {
 
   // Applies the pauses among the cluster's records that have changed since the last call.
   void use_pauses(const storage::Definitions& records);
-  // Lets a replicated node deliver, once it has applied the cluster's pauses and sinks.
+  // Lets the node deliver, once it has applied the pauses and sinks, and no erasure is pending.
   void end_wait();
   bool is_waiting() const { return awaits_pauses_; }
 
@@ -89,7 +89,7 @@ class Sinks final : public SinkHost {
   std::map<Bytes, std::uint64_t> earlier_losses_;
   std::mutex paused_mutex_;
   storage::Definitions cluster_pauses_;  // By sink. Guarded like paused_.
-  // Set from the start of a replicated node until end_wait(). It may have missed a pause.
+  // Set from the start until end_wait(). The node may have missed a pause, or have been restored.
   std::atomic<bool> awaits_pauses_{false};
   std::vector<Bytes> paused_;  // Also of sinks that are not in the configuration now.
   SinkTester tester_;

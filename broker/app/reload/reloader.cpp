@@ -6,6 +6,7 @@
 
 #include "broker/app/pipeline/bridges.hpp"
 #include "broker/app/reload/config_check.hpp"
+#include "broker/backup/decision.hpp"
 #include "broker/config/alert_definitions.hpp"
 #include "broker/config/cluster_keys.hpp"
 #include "broker/config/config_reload.hpp"
@@ -72,7 +73,11 @@ storage::Batch Reloader::use_definitions(const storage::Definitions& records) {
       log(Severity::warning, "definition_conflict", {{"text", problem}});
   }
   definitions_.publish_problems(targets_.gate.definition_problems());
-  targets_.sinks.end_wait();
+  // A restore has brought erased records back, and a sink must not send them.
+  bool awaits_erasure = false;
+  storage::each_definition(records, pending_erasure_kind,
+                           [&](const Bytes&, const Bytes&) { awaits_erasure = true; });
+  if (!awaits_erasure) targets_.sinks.end_wait();
   if (targets_.rules.end_wait(RuleBook::Wait::until_loaded)) distribute(targets_.rules.snapshot());
   return stored_.update(definitions_.stored());
 }

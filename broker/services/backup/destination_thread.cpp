@@ -1,6 +1,8 @@
 // broker/services/backup/destination_thread.cpp
 #include "broker/services/backup/destination_thread.hpp"
 
+#include <mutex>
+
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/use_awaitable.hpp>
@@ -81,7 +83,12 @@ awaitable<Result<void>> DestinationThread::claim() {
   const bool is_current = co_await mirror_.refresh();
   if (!is_current) co_return Error{Errc::unavailable, "this node cannot read the record set"};
   const BackupOwner owner{*id, latest_restore()};
-  Work work = [owner](BackupDestination& destination) { return destination.claim(owner); };
+  Work work = [owner](BackupDestination& destination) {
+    // The threads of backups and of decisions would write one draft file in a directory.
+    static std::mutex claiming;
+    const std::lock_guard lock{claiming};
+    return destination.claim(owner);
+  };
   co_return co_await run(std::move(work));
 }
 

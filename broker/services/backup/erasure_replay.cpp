@@ -1,65 +1,101 @@
 // broker/services/backup/erasure_replay.cpp
 #include "broker/services/backup/erasure_replay.hpp"
 
-#include <nlohmann/json.hpp>
+#include <algorithm>
 
-#include "broker/calls/control.hpp"
-#include "broker/net/http/target.hpp"
+#include "broker/calls/ask.hpp"
+#include "broker/calls/peer_call.hpp"
+#include "broker/fleet/alert/watch_rows.hpp"
+#include "broker/fleet/lane/lane_fleet.hpp"
 #include "broker/records/record_calls.hpp"
+#include "broker/services/erasure/erase_device.hpp"
+#include "broker/session/leader/lane_parts.hpp"
+#include "broker/shard/shard_core.hpp"
+#include "storage/tables/schema.hpp"
 
 namespace naru::broker {
 namespace {
 
-// A device behind a gateway has no connection of its own.
-bool has_returned_since(const HttpResponse& presence, WallMillis erased_at) {
-  const Json device = parse_json(presence.body).value_or(Json::object());
-  for (const char* field : {"connected_at", "last_seen"}) {
-    if (device.contains(field) && device.at(field).is_number())
-      return device.at(field).get<WallMillis>() > erased_at;
-  }
-  return false;
+// Returns when the device last connected, 0 if it never has, or nothing if another node leads it.
+std::optional<WallMillis> last_return_of(ShardCore& core, BytesView device) {
+  const LaneId lane = cluster::lane_of(device);
+  if (!core.lanes().context().decides(lane)) return std::nullopt;
+  const PresenceRow row =
+      core.fleet().presence().describe(core.lanes().lane(lane), device).value_or(PresenceRow{});
+  // A device behind a gateway has no connection of its own.
+  return row.connected_at != 0 ? row.connected_at : row.last_seen;
+}
+
+// A whole erasure refuses later uploads of everything that was measured until now. The device may
+// still hold what it has measured since `end`.
+awaitable<bool> shorten_erased_time(Control* control, Bytes erased, WallMillis end) {
+  const std::uint16_t shard = control->shard_of(erased);
+  return control->commit(
+      shard, [device = std::move(erased), end](ShardCore& core, std::uint64_t request) {
+        LaneShard& lanes = core.lanes();
+        if (!lanes.decides(device, request)) return true;
+        LaneState& lane = lanes.lane(cluster::lane_of(device));
+        TimelineRow timeline = WatchRows{lanes.parts().rows, lane, device}.load_timeline();
+        timeline.erased = {};
+        add_erased_range(timeline.erased, {0, end});
+        UnitDraft unit{lanes.context().units};
+        lanes.parts().rows.put(lane, {DeviceRowKind::timeline, device},
+                               storage::encode_row(timeline), unit);
+        unit.submit(true);
+        lanes.await_commits(device, request);
+        return true;
+      });
 }
 
 }  // namespace
 
-std::vector<std::pair<Bytes, Bytes>> ErasureReplay::pending() const {
-  std::vector<std::pair<Bytes, Bytes>> found;
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
+awaitable<Served<RepeatErasure::Reply>> RepeatErasure::serve(Call call, Request request) {
+  const Decision decision = decode_decision(request.decision).value_or(Decision{});
+  if (!decision.erasure) co_return std::unexpected{refuse(400, "the erasure is malformed")};
+  storage::ErasureScope scope = *decision.erasure;
+  Control* const control = call.control;
+  auto asking = ask<std::optional<WallMillis>>(
+      control, control->shard_of(scope.device),
+      [device = scope.device](ShardCore& core) { return last_return_of(core, device); });
+  const std::optional<WallMillis> returned_at = co_await std::move(asking);
+  if (!returned_at) co_return std::unexpected{refuse(503, "a lane is changing its leader")};
+  // A device that has returned keeps what it has sent since, so it only loses a range.
+  if (!scope.is_whole() || *returned_at > decision.at) {
+    scope.from = std::min(scope.from, decision.at);
+    scope.to = std::min(scope.to, decision.at);
+  }
+  Served<EraseDevice::Reply> erased = co_await EraseDevice::serve(std::move(call), scope);
+  if (!erased) co_return std::unexpected{std::move(erased.error())};
+  if (scope.is_whole()) {
+    const bool is_shortened = co_await shorten_erased_time(control, scope.device, decision.at);
+    if (!is_shortened) co_return std::unexpected{not_committed()};
+  }
+  co_return Reply{};
+}
+
+std::vector<std::pair<Bytes, Decision>> ErasureReplay::pending() const {
+  std::vector<std::pair<Bytes, Decision>> found;
   if (const auto& records = mirror_.records()) {
     storage::each_definition(
-        *records, pending_erasure_kind,
-        [&found](const Bytes& name, const Bytes& value) { found.emplace_back(name, value); });
+        *records, pending_erasure_kind, [&found](const Bytes& name, const Bytes& value) {
+          found.emplace_back(name, decode_decision(value).value_or(Decision{}));
+        });
   }
+  std::ranges::sort(found, {}, [](const auto& each) { return each.second.at; });
   return found;
 }
 
-// A device that has returned keeps what it has sent since, so it only loses a range.
-awaitable<HttpResponse> ErasureReplay::erase(Decision decision) {
-  storage::ErasureScope scope = std::move(decision.erasure).value_or(storage::ErasureScope{});
-  const Bytes path = write_path({"v1", "devices", scope.device});
-  bool is_whole = scope.is_whole();
-  if (is_whole) {
-    const Call get = call_.derive("GET", path);
-    HttpResponse presence = co_await serve_(get);
-    if (presence.status != 200 && presence.status != 404) co_return presence;
-    is_whole = !has_returned_since(presence, decision.at);
-  }
-  Call call = call_.derive("DELETE", path);
-  if (!is_whole) {
-    set_parameter(call.request, "from", std::to_string(std::min(scope.from, decision.at)));
-    set_parameter(call.request, "to", std::to_string(std::min(scope.to, decision.at)));
-  }
-  if (scope.any_key) set_parameter(call.request, "any_key", "true");
-  co_return co_await serve_(std::move(call));
-}
-
 awaitable<bool> ErasureReplay::try_all() {
-  const std::vector<std::pair<Bytes, Bytes>> erasures = pending();
+  const std::vector<std::pair<Bytes, Decision>> erasures = pending();
   for (const auto& each : erasures) {
     if (call_.request.abandoned() || call_.control->home_elsewhere(RecordSet::key) != 0) break;
-    Decision decision = decode_decision(each.second).value_or(Decision{});
-    const HttpResponse response = co_await erase(std::move(decision));
-    if (response.status != 200) {
-      failure_ = reason_of(response);
+    const Bytes device = each.second.erasure.value_or(storage::ErasureScope{}).device;
+    const RepeatErasure::Request request{encode_decision(each.second)};
+    const Served<RepeatErasure::Reply> erased =
+        co_await call_owner<RepeatErasure>(call_, device, request);
+    if (!erased) {
+      failure_ = reason_of(erased.error());
       continue;
     }
     RecordSet::Change change{Bytes{pending_erasure_kind}, each.first, std::nullopt, std::nullopt};
@@ -82,8 +118,8 @@ awaitable<void> ErasureReplay::run() {
 Bytes ErasureReplay::problem() const {
   const std::size_t count = pending().size();
   if (count == 0) return {};
-  return "the restore has brought back erased data, which the broker is erasing again; erasures "
-         "left: " +
+  return "the restore has brought back erased data, which the broker is erasing again; sinks "
+         "wait for that; erasures left: " +
          std::to_string(count) + (failure_.empty() ? "" : "; " + failure_);
 }
 

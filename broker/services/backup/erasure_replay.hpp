@@ -7,28 +7,38 @@
 #pragma once
 
 #include "broker/backup/decision.hpp"
+#include "broker/calls/wire_fields.hpp"
 #include "broker/records/record_mirror.hpp"
 
 namespace naru::broker {
 
+// Runs on the leader of the device's lane, and spares what is newer than the decision.
+struct RepeatErasure {
+  static constexpr BytesView op = "repeat_erasure";
+  struct Request {
+    Bytes decision;  // The value of its record.
+    NARU_WIRE_FIELDS(Request, decision)
+  };
+  struct Reply {
+    NARU_WIRE_FIELDS(Reply)
+  };
+  static awaitable<Served<Reply>> serve(Call call, Request request);
+};
+
 class ErasureReplay {
  public:
-  // `serve` answers a request with its route alone, so that the erasure is not noted again. `call`
-  // must outlive the service, and is abandoned when the node stops.
-  ErasureReplay(const Call& call, const RecordMirror& mirror, Serve serve)
-      : call_(call), mirror_(mirror), serve_(std::move(serve)) {}
+  // `call` must outlive the service, and is abandoned when the node stops.
+  ErasureReplay(const Call& call, const RecordMirror& mirror) : call_(call), mirror_(mirror) {}
 
   awaitable<bool> try_all();  // Tries each erasure once. Returns true if none was pending.
   awaitable<void> run();      // Until none is pending. Only a restore adds one.
   Bytes problem() const;      // Empty if none is pending.
 
  private:
-  std::vector<std::pair<Bytes, Bytes>> pending() const;  // Names and values.
-  awaitable<HttpResponse> erase(Decision decision);
+  std::vector<std::pair<Bytes, Decision>> pending() const;  // With their names, oldest first.
 
   const Call& call_;
   const RecordMirror& mirror_;
-  const Serve serve_;
   Bytes failure_;  // Of the last erasure that has failed.
 };
 

@@ -133,12 +133,12 @@ TEST_CASE("a sealed object opens only whole, under its name, and with its key", 
 
 TEST_CASE("a destination belongs to one owner, and then to its latest restore", "[backup]") {
   Site site;
-  CHECK(site.destination.check_unclaimed());
-  CHECK(site.destination.claim({"one", ""}));
-  CHECK(site.destination.claim({"one", ""}));
+  CHECK(site.destination.check_unclaimed().has_value());
+  CHECK(site.destination.claim({"one", ""}).has_value());
+  CHECK(site.destination.claim({"one", ""}).has_value());
   CHECK(!site.destination.check_unclaimed());
   CHECK(site.destination.claim({"two", "9"}).error().text.contains("other data"));
-  CHECK(site.destination.claim({"one", "1"}));
+  CHECK(site.destination.claim({"one", "1"}).has_value());
   CHECK(site.destination.claim({"one", ""}).error().text.contains("restored from it"));
   BackupDestination other{"/backup", std::make_unique<ShelfObjects>(site.shelf), BackupKey{}};
   CHECK(*other.other_keys() == std::vector{site.key.id()});
@@ -148,7 +148,7 @@ TEST_CASE("a backup sends what has changed, and comes back whole", "[backup]") {
   Site site;
   Files files{{"store/large", Bytes(backup_chunk_bytes, 'a') + "end"}, {"a/b/empty", ""}};
   const Files first = files;
-  REQUIRE(site.back_up(files));
+  REQUIRE(site.back_up(files).has_value());
   files["store/large"] += "more";
   const StoredBackups backups = *site.back_up(files);
   CHECK(backups.back().head.sent_bytes < 1'000);
@@ -162,7 +162,7 @@ TEST_CASE("a damaged or swapped chunk fails a fetch, and later backups replace i
   const StoredBackup backup = site.back_up(files)->back();
   site.chunk(1, "one") = site.chunk(1, "two");
   CHECK(site.fetch(backup).error().code == Errc::corrupt);
-  for (int round = 0; round < 15; ++round) REQUIRE(site.back_up(files));
+  for (int round = 0; round < 15; ++round) REQUIRE(site.back_up(files).has_value());
   CHECK(*site.fetch(site.back_up(files)->back()) == files);
   site.shelf.objects.erase(site.chunk_path(1, "two"));
   CHECK(*site.fetch(site.back_up(files)->back()) == files);
@@ -187,7 +187,7 @@ TEST_CASE("an interrupted upload is no backup, and the next uses its chunks", "[
 TEST_CASE("pruning keeps the newest intact backups, and only their chunks", "[backup]") {
   Site site;
   for (const char* const content : {"1", "2", "3", "4"})
-    REQUIRE(site.back_up({{"same", "same"}, {"own", content}}));
+    REQUIRE(site.back_up({{"same", "same"}, {"own", content}}).has_value());
   const Bytes third = list_backups(site.destination)->at(2).name;
   site.shelf.objects.at(site.key.id() + "/backups/" + third) = "damaged";
   const StoredBackups kept = *prune_backups(site.destination, *list_backups(site.destination), 2);
@@ -200,16 +200,16 @@ TEST_CASE("pruning keeps the newest intact backups, and only their chunks", "[ba
 
 TEST_CASE("a deposed writer does not harm the backups of the next", "[backup]") {
   Site site;
-  REQUIRE(site.back_up({{"a", "old"}}));
+  REQUIRE(site.back_up({{"a", "old"}}).has_value());
   const StoredBackups seen = *site.back_up({{"a", "new"}});
   const Files files{{"a", "old"}, {"b", "new"}};
   BackupUpload deposed{{}}, next{{}};
-  REQUIRE(site.send(deposed, {{"c", "late"}}));
-  REQUIRE(site.send(next, files));
-  REQUIRE(prune_backups(site.destination, seen, 1));
+  REQUIRE(site.send(deposed, {{"c", "late"}}).has_value());
+  REQUIRE(site.send(next, files).has_value());
+  REQUIRE(prune_backups(site.destination, seen, 1).has_value());
   const StoredBackups backups = *next.commit(site.destination);
   CHECK(*site.fetch(backups.back()) == files);
-  REQUIRE(prune_backups(site.destination, backups, 1));
+  REQUIRE(prune_backups(site.destination, backups, 1).has_value());
   CHECK(!site.shelf.objects.contains(site.chunk_path(3, "late")));
   CHECK(!deposed.commit(site.destination));
 }

@@ -6,12 +6,13 @@ import shutil
 
 import pytest
 from backup_sites import await_backups, await_warning, back_up_now, new_key, run_backup
-from cluster_actions import metric
+from cluster_actions import await_format, lane_of, metric, number_of
+from decided_fleet import TRIP_SECTIONS, Fleet, await_shipped, fleet_settings, lake_section
 from device_ca import set_template
 from installed_machine import Machine
 from narud_server import DEFAULT_SECTIONS, wait_until
 from ports import free_port
-from replicated_cluster import await_leaders
+from replicated_cluster import ReplicatedCluster, await_leaders, await_settled, wipe
 from scripted_http import Response, forward
 from sink_servers import KEY_ID, SECRET, aws_client
 
@@ -119,3 +120,41 @@ def test_backups_outlast_an_outage_and_the_death_of_their_node(
     run_backup(*restore, "--address", f"127.0.0.1:{free_port()}", **CREDENTIALS)
     assert "cluster test" in (tmp_path / "new.conf").read_text()
     assert len(new.start().records("telemetry")) == 10
+
+
+def test_new_nodes_get_a_destroyed_cluster_with_its_later_decisions(
+    bucket, ca, found, servers, tmp_path
+):
+    layout = 3, fleet_settings(ca, "shards 1"), bucket.section() + TRIP_SECTIONS
+    old = found(ReplicatedCluster(*layout)).nodes
+    await_settled(await_format(old))
+    number = old[0].get("/v1/lanes")["lanes"][lane_of("$records")]["node"]
+    writer, *others = sorted(old, key=lambda node: number_of(node) != number)
+    fleet = Fleet(ca, others[0])
+    back_up_now(others[0])
+
+    bucket.blocks = lambda request: True
+    fleet.decide_first(others[0])
+    wait_until(lambda: metric(writer, "naru_backup_decisions_lag_seconds") >= 1)
+    wipe(writer)
+    await_leaders(others)
+    fleet.decide_then(others[1])
+    bucket.blocks = lambda request: False
+    await_shipped(others)
+    for node in others:
+        wipe(node)
+
+    with contextlib.closing(ReplicatedCluster(*layout)) as cluster:
+        new = cluster.nodes
+        servers.extend(new)
+        for node in new:
+            node.sections += lake_section(tmp_path / "lake")
+        new[0].write_config()
+        paths = "--data", new[0].data, "--config", new[0].config_file
+        assert "may be undone" not in run_backup("restore", *paths).stderr
+        for node in [node.launch() for node in new]:
+            node.wait_for_ports()
+        await_settled(new, "red")  # For the held commands.
+        wait_until(lambda: "erased data" not in str([node.status() for node in new]), 30)
+        fleet.check_lake(tmp_path / "lake")
+        fleet.check(new[1])

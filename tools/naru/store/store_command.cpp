@@ -223,8 +223,8 @@ void add_keep(CLI::App* command, const Options& options) {
 }
 
 void add_hold(CLI::App* command, const Options& options) {
-  CLI::Option* const hold = command->add_flag(
-      "--hold-commands", "Deliver no open command until naru held --release; the default");
+  CLI::Option* const hold = command->add_flag("--hold-commands");
+  hold->description("Deliver no open command until naru held --release; the default");
   command
       ->add_flag("--no-hold-commands", options->delivers_commands,
                  "Deliver the open commands, which devices may have run since the backup")

@@ -1,13 +1,13 @@
-// broker/api/erasure/record_search.cpp
-#include "broker/api/erasure/record_search.hpp"
+// broker/services/erasure/record_search.cpp
+#include "broker/services/erasure/record_search.hpp"
 
-#include "broker/api/streams/stream_start.hpp"
 #include "broker/calls/ask.hpp"
 #include "broker/config/builtin_streams.hpp"
 #include "broker/fleet/erasure/erasure_matcher.hpp"
 #include "broker/fleet/erasure/lane_erasures.hpp"
 #include "broker/mqtt/age_claim.hpp"
 #include "broker/net/http/reply.hpp"
+#include "broker/services/streams/stream_start.hpp"
 #include "broker/shard/shard_core.hpp"
 #include "storage/tables/stream_scan.hpp"
 

@@ -1,5 +1,5 @@
-// broker/api/erasure/erasure_json.cpp
-#include "broker/api/erasure/erasure_json.hpp"
+// broker/services/erasure/erasure_json.cpp
+#include "broker/services/erasure/erasure_json.hpp"
 
 #include <algorithm>
 #include <array>

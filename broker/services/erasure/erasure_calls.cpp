@@ -1,5 +1,5 @@
-// broker/api/erasure/erasure_calls.cpp
-#include "broker/api/erasure/erasure_calls.hpp"
+// broker/services/erasure/erasure_calls.cpp
+#include "broker/services/erasure/erasure_calls.hpp"
 
 #include "broker/calls/peer_call.hpp"
 #include "broker/fleet/erasure/device_erasure.hpp"

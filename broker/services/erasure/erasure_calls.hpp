@@ -1,4 +1,4 @@
-// broker/api/erasure/erasure_calls.hpp
+// broker/services/erasure/erasure_calls.hpp
 //
 // Runs an erasure on the shards and nodes. One that fails may have taken effect in part, and can be
 // repeated.
@@ -6,8 +6,8 @@
 // Coroutines on shard 0.
 #pragma once
 
-#include "broker/api/erasure/record_search.hpp"
 #include "broker/calls/call.hpp"
+#include "broker/services/erasure/record_search.hpp"
 
 namespace naru::broker {
 

@@ -1,5 +1,5 @@
-// broker/api/streams/rewind_point.cpp
-#include "broker/api/streams/rewind_point.hpp"
+// broker/services/streams/rewind_point.cpp
+#include "broker/services/streams/rewind_point.hpp"
 
 #include <algorithm>
 #include <utility>

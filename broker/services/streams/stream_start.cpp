@@ -1,9 +1,9 @@
-// broker/api/streams/stream_start.cpp
-#include "broker/api/streams/stream_start.hpp"
+// broker/services/streams/stream_start.cpp
+#include "broker/services/streams/stream_start.hpp"
 
 #include <algorithm>
 
-#include "broker/api/streams/rewind_point.hpp"
+#include "broker/services/streams/rewind_point.hpp"
 
 namespace naru::broker {
 

@@ -1,4 +1,4 @@
-// broker/api/streams/stream_start.hpp
+// broker/services/streams/stream_start.hpp
 //
 // StreamStart finds the offset at which a read of one lane begins for a time. It is made on the
 // lane's shard. The lane has no time marks for most records from before it was loaded, so those are

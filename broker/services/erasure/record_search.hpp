@@ -1,4 +1,4 @@
-// broker/api/erasure/record_search.hpp
+// broker/services/erasure/record_search.hpp
 //
 // RecordSearch reads the streams of the lanes that this node leads, for an erasure: all that can
 // have the device's key, and the dead letters and audit records of every lane. It counts the

@@ -1,4 +1,4 @@
-// broker/api/erasure/erasure_json.hpp
+// broker/services/erasure/erasure_json.hpp
 //
 // Writes the answer to an erasure. A pure function. Any thread.
 #pragma once

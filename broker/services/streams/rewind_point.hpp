@@ -1,4 +1,4 @@
-// broker/api/streams/rewind_point.hpp
+// broker/services/streams/rewind_point.hpp
 //
 // Finds the record of a lane from which a rewound sink sends again.
 //

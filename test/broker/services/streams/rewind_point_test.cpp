@@ -1,7 +1,7 @@
-// test/broker/api/streams/rewind_point_test.cpp
+// test/broker/services/streams/rewind_point_test.cpp
 //
 // The search agrees with a scan of the whole lane.
-#include "broker/api/streams/rewind_point.hpp"
+#include "broker/services/streams/rewind_point.hpp"
 
 #include <algorithm>
 
