@@ -51,7 +51,7 @@ Bytes RestoreRecord::describe_undone() const {
          " may be undone: revocations, issued certificates, bans, tokens, users, definitions, "
          "erasures and cancellations" +
          (gap.empty() ? "" : " (" + gap + ")") +
-         ". Repeat them, and then run `naru store acknowledge`";
+         ". Repeat those that you need, and then run `naru store acknowledge`";
 }
 
 std::vector<storage::ConsumerPut> add_restore_record(const RecordTable& table,

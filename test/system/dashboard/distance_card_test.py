@@ -38,7 +38,7 @@ def test_a_distance_waits_for_the_end_of_its_range(start_broker, open_tab, join)
 
     assert broker.api("DELETE", f"/v1/devices/car1?from={begin}&to={begin + MINUTE}")[0] == 200
     tab.page.reload()
-    expect(card).to_contain_text("Cut: retention or an erasure")
+    expect(card).to_contain_text("Cut: retention, an erasure or a restore")
 
     report(broker, "van", speed=0)  # No stream has this report.
     status, refusal = broker.api("GET", "/v1/devices/van/distance")

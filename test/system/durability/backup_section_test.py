@@ -10,7 +10,7 @@ from backup_sites import await_backups, await_warning, back_up_now, new_key, run
 from cluster_actions import metric, naru, run_naru
 from installed_machine import Machine
 from narud_server import DEFAULT_SECTIONS, Server, narud_binary, wait_until
-from raw_mqtt import V5, Client
+from raw_mqtt import Client
 
 
 @pytest.fixture

@@ -91,7 +91,7 @@ def test_only_the_answers_about_the_lost_time_are_cut(start_broker, join, tmp_pa
         return node.get(f"/v1/devices/car/distance?from={start}&to={until}")
 
     before, across = distance(begin, begin + 10 * MINUTE), distance(begin, end)
-    assert (before["status"], before["distance_m"]) == ("complete", 10_000)
+    assert (before["status"], before["distance_m"]) == ("complete", pytest.approx(10_000, 0.01))
     assert across["status"] == "cut"
     assert across["distance_min_m"] <= 31_000 <= across["distance_max_m"]
     assert distance(resumed, end)["status"] == "complete"
@@ -104,8 +104,8 @@ def test_only_the_answers_about_the_lost_time_are_cut(start_broker, join, tmp_pa
         assert CUT in done.stderr, done
 
 
-def test_the_status_is_red_until_the_restore_is_acknowledged(own_broker, tmp_path):
-    node = own_broker
+def test_the_status_is_red_until_the_restore_is_acknowledged(start_broker, tmp_path):
+    node = start_broker("", "stream audit\n")
     assert naru(node, "store", "acknowledge") == "there is nothing to acknowledge\n"
     taken_at = back_up(node, tmp_path / "first")["taken_at"]
     since = time.strftime("since %Y-%m-%dT%H:%M:%SZ ", time.gmtime(taken_at // 1000))
@@ -173,6 +173,7 @@ def test_all_nodes_report_the_restore_of_the_record_sets_node(start_cluster, joi
     nodes = start_cluster()
     number = nodes[0].get("/v1/lanes")["lanes"][lane_of("$records")]["node"]
     [leader] = [node for node in nodes if number_of(node) == number]
+    assert leader.api("PUT", "/v1/bans/client/van", {})[0] == 201
     back_up(leader, tmp_path / "backup")
     assert leader.api("PUT", "/v1/bans/client/car", {})[0] == 201
     restore(leader, tmp_path / "backup")

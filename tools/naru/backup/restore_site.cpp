@@ -93,7 +93,8 @@ Outcome SiteRestore::start_node(RestoreTarget& target) const {
     if (auto restarted = target.restart(); !restarted) return restarted.error();
     print_error("the node runs with the restored data; see `naru status`");
   } else if (has_config) {
-    print_error("next, start narud with " + source.config_file + ", and see `naru status`");
+    print_error("next, start narud with " + source.config_file +
+                "; add --drill to only try the backup, or this node takes over the destination");
   } else {
     print_error("next, start narud with --data " + data + "; add --drill to only try the backup");
   }
@@ -101,7 +102,7 @@ Outcome SiteRestore::start_node(RestoreTarget& target) const {
   const bool is_alone =
       has_config && broker::load_config(source.config_file).config.cluster.name.empty();
   print_error(std::string{"then run `naru cluster "} + (is_alone ? "create" : "token") +
-              "` here, and `naru cluster join` on each other machine; restore on no other node");
+              "` here, and `naru cluster join` on each other machine");
   return ExitCode::done;
 }
 

@@ -50,8 +50,8 @@ void warn_unless_service_uses(const std::string& data) {
 void print_restore_result(const broker::BackupFacts& restored, const std::string& data) {
   if (restored.is_cluster) {
     print_error(
-        "start this node first, and then the others with empty data directories; restore on no "
-        "other node");
+        "restore on no other node; they need empty data directories, and get their data once this "
+        "node runs");
   }
   if (restored.was_replicated.value_or(false))
     print_error("the cluster was replicated, and will be again unless cluster_replicas is 1");

@@ -31,7 +31,8 @@ function readDistance(url: string): Promise<Answer> {
 
 function describeStatus({ status, to, reported_until }: Measured, range: Range): string {
   if (status === "complete") return "Complete";
-  if (status === "cut") return "Cut: retention or an erasure has deleted data of this range";
+  if (status === "cut")
+    return "Cut: retention, an erasure or a restore has removed data of this range";
   if (status !== "waiting") return status;
   if (reported_until === null) return "Waiting: no report yet";
   if (reported_until >= to) return "Waiting: the reports leave a part of the way open";
