@@ -191,6 +191,7 @@ def etc(tmp_path_factory):
     script = block_with("tls.md", "sh", "openssl req")
     script += "".join(blocks(GUIDE / "security.md", "sh"))
     script += block_with("cluster.md", "sh", "openssl rand").splitlines()[0]
+    script += "\n" + block_with("backup.md", "sh", "openssl rand").splitlines()[0]
     script += "\n" + block_with("provisioning.md", "sh", "ca init").splitlines()[0]
     shell("umask 077\n" + script.replace("/etc/naru", str(directory)), directory)
     (directory / "acl").write_text(blocks(GUIDE / "security.md", "acl")[0]

@@ -114,14 +114,16 @@ def site(kafka):
 
 @pytest.mark.smoke
 def test_a_car_reports_to_kafka_and_is_unlocked_and_the_cluster_is_restored(site):
-    empty, restore, start, release = map(shlex.quote, block_list(BACKUP, "Restoring a cluster"))
+    empty = shlex.quote(block_list(BACKUP, "Restoring a site")[1])
+    restore = shlex.quote(block_list(BACKUP, "Restoring a backup by hand")[1])
+    release = shlex.quote(blocks(BACKUP, "After a restore"))
     output = site.follow(
         [2, 3, 4, 5, 6, 8],
         f"""naru cmd send car-0002 lock --id pending --expires 1h
-        ssh root@10.0.0.1 {shlex.quote(block_list(BACKUP, "Taking a backup")[1])}
+        ssh root@10.0.0.1 {shlex.quote(block_list(BACKUP, "Backups by hand")[1])}
         for node in $nodes; do ssh root@$node {empty}; done
         ssh root@10.0.0.1 {restore}
-        for node in 10.0.0.2 10.0.0.3; do ssh root@$node {start}; done
+        for node in 10.0.0.2 10.0.0.3; do ssh root@$node systemctl start naru; done
         until ssh root@10.0.0.1 naru --json nodes | grep '"settled": *true'; do sleep 1; done
         ssh root@10.0.0.1 {release}
         until naru status | grep 'health.*green'; do sleep 1; done
@@ -135,11 +137,11 @@ def test_a_car_reports_to_kafka_and_is_unlocked_and_the_cluster_is_restored(site
 
 def test_all_steps_and_a_restore_of_one_node(site):
     steps = [int(number) for number in re.findall(r"^## (\d+)\.", TUTORIAL, re.MULTILINE)]
-    restore = blocks(BACKUP, "Restoring a node")
-    restore = restore.replace(" --hold-commands", "")  # A replica.
+    restore = block_list(BACKUP, "Restoring a site")[1]  # Empties the data directory.
+    restore += block_list(BACKUP, "Restoring a backup by hand")[0]
     output = site.follow(
         steps[1:],
-        f"""ssh root@10.0.0.1 {shlex.quote(block_list(BACKUP, "Taking a backup")[0])}
+        f"""ssh root@10.0.0.1 {shlex.quote(block_list(BACKUP, "Backups by hand")[0])}
         naru ca issue car-0002 --template car
         ssh root@10.0.0.1 {shlex.quote(restore)}
         until naru status | grep 'health.*green'; do sleep 1; done
