@@ -6,6 +6,7 @@
 
 #include "broker/backup/decision_objects.hpp"
 #include "broker/backup/replayed_store.hpp"
+#include "broker/text/parse_number.hpp"
 #include "broker/text/time_text.hpp"
 #include "storage/tables/definitions_row.hpp"
 #include "storage/tables/schema.hpp"
@@ -38,6 +39,9 @@ class LogReplay {
             WallMillis until)
       : destination_(destination), store_(store), backup_at_(backup_at), until_(until) {
     result_.through = backup_at;
+    storage::each_definition(store.records(), restore_kind, [this](const Bytes& name, BytesView) {
+      restored_at_ = parse_number(name).value_or(0);
+    });
   }
 
   Result<ReplayedDecisions> run() {
@@ -116,7 +120,8 @@ class LogReplay {
   void replay_decision(const Bytes& name, BytesView value) {
     std::optional<Decision> decision = decode_decision(value);
     if (!decision) return report_gap("this release cannot read the decision " + name);
-    if (decision->at + backup_time_margin < backup_at_ || !admit(decision->at)) return;
+    if (decision->at + backup_time_margin < backup_at_ || decision->at < restored_at_) return;
+    if (!admit(decision->at)) return;
     if (std::optional<storage::ErasureScope>& erasure = decision->erasure) {
       if (!store_.has_record_set())
         return report_gap("this member lacks the record set, so repeat the later erasures");
@@ -154,6 +159,9 @@ class LogReplay {
   BackupDestination& destination_;
   ReplayedStore& store_;
   const WallMillis backup_at_, until_;
+  // Of the last restore before the backup, or 0. That restore has replayed the earlier decisions,
+  // or has left them out on purpose.
+  WallMillis restored_at_ = 0;
   ReplayedDecisions result_;
   std::uint64_t newest_ = 0;  // The highest version that the log has.
   // Of the run that is being replayed.

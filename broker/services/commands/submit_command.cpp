@@ -4,6 +4,7 @@
 #include "broker/calls/full_disk.hpp"
 #include "broker/calls/peer_call.hpp"
 #include "broker/services/audit/audit_log.hpp"
+#include "broker/services/backup/decision_notes.hpp"
 #include "broker/services/commands/sender_limit.hpp"
 #include "broker/services/commands/stored_command.hpp"
 #include "broker/services/set/service_set.hpp"
@@ -59,6 +60,7 @@ bool is_same_command(const GuardedCommand& row, const CommandRequest& wanted) {
 struct LedgerOutcome {
   bool is_created = false;
   std::optional<HttpResponse> refusal;
+  Decision superseded;  // A restore must not bring these commands back.
 };
 
 // Resumes when the command is on disk, or at once if its id is taken. Returns false if the store
@@ -78,6 +80,14 @@ awaitable<bool> commit_command(Control* control, NewCommand command,
     }
     if (outcome->refusal) return false;
     outcome->is_created = core.lanes().submit(command, request);
+    if (!outcome->is_created || command.group.empty()) return true;
+    LaneState& lane = core.lanes().lane(cluster::lane_of(command.device));
+    // The ledger has them as open until the commit.
+    for (Bytes& id : lane.ledger().open_in_group(command.device, command.group)) {
+      const CommandRow* const row = core.lanes().commands().latest(lane, command.device, id);
+      if (row != nullptr && state_of(*row) == CommandState::superseded)
+        outcome->superseded.commands.push_back({command.device, std::move(id)});
+    }
     return true;
   };
   return control->commit(shard, std::move(run));
@@ -155,6 +165,7 @@ awaitable<SubmittedCommand> SubmitCommand::serve(Call call, Request request) {
   if (outcome->refusal) co_return std::unexpected{std::move(*outcome->refusal)};
   if (!is_committed) co_return std::unexpected{not_committed()};
   MaybeCommand row = co_await ask_command(control, device, command.id);
+  if (!outcome->superseded.commands.empty()) co_await note_decision(call, outcome->superseded);
   if (row && outcome->is_created) co_return describe_stored(*row, true);
   // Another request is committing a command with this id.
   const Patience patience{call.request, wait_seconds_max};

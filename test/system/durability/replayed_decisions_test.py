@@ -20,6 +20,7 @@ from decided_fleet import (
 from firmware_fleet import add_file, with_firmware
 from narud_server import DEFAULT_SECTIONS, let_pass, wait_until
 from replicated_cluster import wipe
+from stored_reports import send_reports, stored_numbers
 
 
 class Destination:
@@ -69,6 +70,7 @@ def test_until_undoes_a_mistake(start_broker, ca, destination):
     for user in ("ann", "bob"):
         call(node, "PUT", f"/v1/users/{user}", {"password": "secret"})
     call(node, "PUT", "/v1/devices/car/tags", {"tags": {"owner": "bob"}})
+    send_reports(node, [0], topic="vehicles/car/telemetry")
     destination.back_up(node)
     call(node, "DELETE", "/v1/users/ann")
     before_mistake = datetime.fromtimestamp(now() / 1000, UTC).isoformat(timespec="milliseconds")
@@ -79,6 +81,22 @@ def test_until_undoes_a_mistake(start_broker, ca, destination):
     node.start()
     assert [node.api("GET", f"/v1/users/{user}")[0] for user in ("ann", "bob")] == [404, 200]
     assert node.get("/v1/devices/car/tags")["tags"] == {"owner": "bob"}
+    call(node, "PUT", "/v1/users/cyd", {"password": "secret"})
+    await_shipped([node])
+    destination.back_up(node)
+    destination.restore(node)
+    assert stored_numbers(node.start()) == [0]
+
+
+def test_a_superseded_command_does_not_return(start_broker, ca, destination):
+    node = start_broker(fleet_settings(ca), destination.sections)
+    path = "/v1/devices/van/commands"
+    call(node, "POST", path, {"id": "stop", "name": "stop_engine", "group": "engine"})
+    destination.back_up(node)
+    call(node, "POST", path, {"id": "resume", "name": "resume_engine", "group": "engine"})
+    await_shipped([node])
+    destination.restore(node)
+    assert state_of(node.start(), "van", "stop") == "cancelled"
 
 
 def test_a_restored_node_keeps_its_later_decisions(start_broker, ca, destination):
