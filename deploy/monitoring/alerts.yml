@@ -80,6 +80,13 @@ groups:
         annotations:
           summary: "A backup of {{ $labels.instance }} has failed or is overdue"
           description: Run naru status, and search the log for backup_failed.
+      - alert: NaruDecisionsNotBackedUp
+        expr: naru_backup_decisions_lag_seconds > 60
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A restore would undo recent revocations and erasures of {{ $labels.instance }}"
+          description: Run naru status, and check the connection to the destination of backups.
       - alert: NaruCertificateExpires
         expr: naru_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m

@@ -27,6 +27,7 @@ CASES = {
     "NaruRefillsRepeat": {"naru_replica_refills_total": ("0+9x30", "0x26 256x3")},
     "NaruClockOffset": {"naru_clock_offset_milliseconds": ("60000x30", "20x30")},
     "NaruBackupOverdue": {"naru_backup_overdue": ("1x30", "0x25 1x4")},
+    "NaruDecisionsNotBackedUp": {"naru_backup_decisions_lag_seconds": ("90x30", "0x25 90x4")},
     "NaruCertificateExpires": {
         "naru_certificate_expiry_timestamp_seconds": ("1123200x30", "1296000x30")},
     "NaruDiskFilling": {"naru_disk_used_percent": ("75x30", "60x30")},
