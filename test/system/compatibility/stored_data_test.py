@@ -44,7 +44,7 @@ def fill_data_directory(release, archive, data):
         unpack(release, "data", data)
     else:
         unpack(release, "backup", data.parent / "backup")
-        run_naru("store", "restore", data.parent / "backup", "--data", data)
+        run_naru("store", "restore", data.parent / "backup", "--data", data, "--no-hold-commands")
 
 
 @pytest.fixture(scope="module", params=RELEASES)

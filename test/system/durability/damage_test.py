@@ -69,6 +69,9 @@ def test_a_single_node_names_the_damage_and_is_repaired(start_broker, suffix, tm
     assert 1 <= len(lost) <= (1 if suffix == "blob" else 300) and max(lost) - min(lost) < len(lost)
     naru(node, "devices", "erase", "car0", "--all", "--yes")
     wait_until(lambda: "store_scrubbed" in node.log(), 50, "the scrub")
+    [problem] = node.status()["problems"]
+    assert "naru store acknowledge" in problem
+    naru(node, "store", "acknowledge")
     assert node.status()["problems"] == []
 
 
@@ -172,7 +175,8 @@ def test_a_repair_leaves_no_change_without_its_state(start_broker):
     path.write_bytes(data)
     naru(node, "store", "repair", "--data", node.data, "--yes")
     naru(node, "store", "check", "--data", node.data)
-    status = node.start().status()
+    naru(node.start(), "store", "acknowledge")
+    status = node.status()
     assert status["problems"] == [] and "before-repair" in str(status["warnings"])
     assert len(node.get("/v1/devices?where=n>=1500&limit=1000")["devices"]) > 250
 

@@ -15,7 +15,7 @@ from firmware_fleet import (
     roll_out,
     with_firmware,
 )
-from replicated_cluster import ReplicatedCluster, await_leaders, await_settled, wipe
+from replicated_cluster import ReplicatedCluster, await_leaders, wipe
 
 
 def download(join, node):
@@ -56,7 +56,7 @@ def test_a_damaged_or_missing_file_is_named(start_broker, tmp_path):
 def test_a_restored_cluster_serves_its_firmware(found, join, tmp_path):
     cluster = ReplicatedCluster(1, with_firmware(), STATE_SECTIONS)
     [node] = await_format(found(cluster).nodes)
-    await_settled([node])
+    await_leaders([node])
     add_file(node, "1.0")
     naru(node, "cluster", "backup", tmp_path / "backup")
     manifest = json.loads((tmp_path / "backup/cluster-backup.json").read_text())

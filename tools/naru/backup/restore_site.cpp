@@ -101,8 +101,9 @@ Outcome SiteRestore::start_node(RestoreTarget& target) const {
   if (!backup.head.is_cluster) return ExitCode::done;
   const bool is_alone =
       has_config && broker::load_config(source.config_file).config.cluster.name.empty();
-  print_error(std::string{"then run `naru cluster "} + (is_alone ? "create" : "token") +
-              "` here, and `naru cluster join` on each other machine");
+  print_error(
+      std::string{"then run `naru cluster "} + (is_alone ? "create" : "token") +
+      "` here, and `naru cluster join` on each new machine; an earlier member only needs a start");
   return ExitCode::done;
 }
 
