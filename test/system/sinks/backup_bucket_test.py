@@ -8,7 +8,7 @@ import pytest
 from backup_sites import await_backups, await_warning, back_up_now, new_key, run_backup
 from cluster_actions import await_format, lane_of, metric, number_of
 from decided_fleet import TRIP_SECTIONS, Fleet, await_shipped, fleet_settings, lake_section
-from device_ca import set_template
+from device_ca import DeviceCa, set_template
 from installed_machine import Machine
 from narud_server import DEFAULT_SECTIONS, wait_until
 from ports import free_port
@@ -52,6 +52,13 @@ class Bucket:
 @pytest.fixture
 def bucket(service, unique, tmp_path, scripted):
     return Bucket(service("minio"), unique("backup"), new_key(tmp_path), scripted)
+
+
+@pytest.fixture
+def ca(tmp_path_factory):
+    """Each test has its own, because a lost site takes the CA's directory with it."""
+    with contextlib.closing(DeviceCa(tmp_path_factory.mktemp("device-ca"))) as made:
+        yield made
 
 
 def test_an_empty_machine_gets_the_data_and_the_device_ca(bucket, start_broker, ca, servers):
