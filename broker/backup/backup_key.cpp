@@ -108,7 +108,7 @@ Bytes BackupKey::seal(BytesView name, BytesView content) const {
 }
 
 Result<Bytes> BackupKey::open(BytesView name, BytesView object) const {
-  const Error damaged{Errc::corrupt, Bytes{name} + " is damaged"};
+  Error damaged{Errc::corrupt, Bytes{name} + " is damaged"};
   const std::size_t tag_size = encrypts() ? object_tag_bytes : 0;
   if (object.size() < object_head_bytes + tag_size || object.front() != (encrypts() ? '\1' : '\0'))
     return damaged;

@@ -2,12 +2,12 @@
 #include "broker/backup/backup_manifest.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <filesystem>
 #include <format>
 
 #include "broker/text/ascii_case.hpp"
 #include "broker/text/format_utc.hpp"
+#include "broker/text/parse_number.hpp"
 #include "storage/base/archive.hpp"
 
 namespace naru::broker {
@@ -57,10 +57,9 @@ Bytes make_backup_name(std::uint64_t number, WallMillis taken_at) {
 }
 
 std::uint64_t backup_number_of(BytesView name) {
-  std::uint64_t number = 0;
-  const char* const end = name.data() + name.size();
-  const BytesView rest{std::from_chars(name.data(), end, number).ptr, end};
-  return rest.starts_with('-') && is_alphanumeric_or(rest, "-") ? number : 0;
+  const std::size_t dash = name.find('-');
+  if (dash == BytesView::npos || !is_alphanumeric_or(name, "-")) return 0;
+  return parse_number(name.substr(0, dash)).value_or(0);
 }
 
 }  // namespace naru::broker

@@ -44,14 +44,14 @@ Result<Bytes> BackupUpload::send_chunk(BackupDestination& destination, BytesView
   const Bytes digest = destination.key().digest_of(content);
   KnownChunk& chunk = known_[digest];
   if (std::exchange(chunk.needs_check, false)) {
-    const Result<Bytes> stored = destination.get(backup_chunks_folder + chunk.name);
+    Result<Bytes> stored = destination.get(backup_chunks_folder + chunk.name);
     if (!stored && !is_backup_damage(stored.error())) return stored;
     if (!stored) chunk.name.clear();
   }
   if (!chunk.name.empty()) return chunk.name;
-  const Bytes name = std::to_string(number_) + '-' + digest;
+  Bytes name = std::to_string(number_) + '-' + digest;
   if (auto put = destination.put(backup_chunks_folder + name, content); !put) return put.error();
-  const Result<Bytes> stored = destination.get(backup_chunks_folder + name);
+  Result<Bytes> stored = destination.get(backup_chunks_folder + name);
   if (!stored) return stored;
   head_.sent_bytes += content.size();
   chunk.name = name;

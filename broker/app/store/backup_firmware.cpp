@@ -61,7 +61,7 @@ Result<void> restore_firmware(const std::filesystem::path& backup,
                               const backup_files::StoredFiles& files,
                               const std::filesystem::path& data) {
   if (files.empty()) return {};
-  const auto whole = backup_files::check_files(backup / firmware_folder, files);
+  auto whole = backup_files::check_files(backup / firmware_folder, files);
   if (!whole) return whole;
   return backup_files::copy_files(backup / firmware_folder, data / firmware_folder, files);
 }

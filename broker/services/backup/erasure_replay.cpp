@@ -101,8 +101,9 @@ awaitable<bool> ErasureReplay::try_all() {
     RecordSet::Change change{Bytes{pending_erasure_kind}, each.first, std::nullopt, std::nullopt};
     co_await commit_record(call_.control, std::move(change), call_.request.abandoned);
   }
-  if (!erasures.empty()) co_await call_.mirror->refresh();
-  co_return erasures.empty();
+  if (erasures.empty()) co_return true;
+  co_await call_.mirror->refresh();
+  co_return false;
 }
 
 awaitable<void> ErasureReplay::run() {
