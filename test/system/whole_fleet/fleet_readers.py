@@ -43,7 +43,7 @@ NOT_READING = {
     "naru retained": "clear",
     "naru rule": "delete disable enable set",
     "naru sinks": "delete pause resume rewind set",
-    "naru store": "backup repair restore",
+    "naru store": "acknowledge backup repair restore",
     "naru stream": "clear delete redrive set",
     "naru token": "create revoke",
     "naru trip": "delete end set",
