@@ -87,7 +87,7 @@ class Car(Agent):
         self.prefix = [*namespace, "sh", "-ec", f'mount {arguments}; exec "$@"', "sh", *self.prefix]
 
     def reboot(self, version):
-        self.close()
+        self.kill()
         self.write("running", f"{version}\n")
         self.write("boot_id", str(uuid.uuid4()))
         self.mount("--bind boot_id /proc/sys/kernel/random/boot_id")
@@ -321,7 +321,7 @@ def test_a_download_holds_up_nothing_and_survives_a_cut_and_a_kill(car):
     car.cut_download()
     car.await_log(f"downloads from byte {before_cut}\n")
     wait_until(lambda: car.downloaded() > before_cut, WAIT, "more bytes")
-    car.close()
+    car.kill()
     car.cut_download()
     car.site.downloads.rate, before_kill = None, car.downloaded()
     car.restart()
@@ -331,7 +331,7 @@ def test_a_download_holds_up_nothing_and_survives_a_cut_and_a_kill(car):
 
 def test_a_file_that_a_power_cut_has_damaged_is_downloaded_again(car):
     car.begin_download()
-    car.close()
+    car.kill()
     car.files()[0].write_bytes(bytes(car.downloaded()))
     (car.directory / "firmware/other").touch()
     car.cut_download()
@@ -443,7 +443,7 @@ def test_the_guard_sees_the_readings_that_were_stored_during_the_download(car):
         car.site.downloads.downlink.set()
         car.await_log("waits to install: the guard does not hold: speed")
         assert (car.command()["state"], car.runs()) == ("accepted", [])
-        car.close()
+        car.kill()
     car.hold_version()
     car.restart()
     car.await_log("connected")
@@ -523,7 +523,7 @@ def test_a_result_survives_kills_before_and_after_its_reply_is_queued(car):
         link.uplink.clear()
         car.write("go", "")
         car.await_log("has succeeded")
-        car.close()
+        car.kill()
         link.cut()
     assert car.command()["state"] == "running"
     (car.directory / "go").unlink()
@@ -533,7 +533,7 @@ def test_a_result_survives_kills_before_and_after_its_reply_is_queued(car):
     car.restart(firmware_version="counted")
     car.assert_installed_once()
     wait_until(car.is_held, WAIT, "the third call")
-    car.close()
+    car.kill()
     car.write("go", "")
     before = len(car.reported_versions())
     car.restart()

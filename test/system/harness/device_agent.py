@@ -1,6 +1,9 @@
 """The packaged naru-agent, in a directory of its own."""
 
+import contextlib
 import json
+import os
+import pathlib
 import signal
 import socket
 import subprocess
@@ -28,7 +31,7 @@ class Agent:
             (directory / "commands" / name).chmod(0o755)
 
     def start(self, port, **settings):
-        self.close()
+        self.kill()
         own = {"device": "car", "commands": "commands", "store": "db", "socket": "in"}
         settings = {**own, "brokers": [f"localhost:{port}"], **settings}
         lines = [f"{key} = {json.dumps(value)}\n" for key, value in settings.items()]
@@ -55,10 +58,27 @@ class Agent:
             link.sendall(reading.encode() + b"\n")
             assert link.recv(100) == b"ok\n"
 
-    def close(self):
+    def kill(self):
+        """The agent's programs go on, because each has a session of its own."""
         if self.process:
             self.process.send_signal(signal.SIGKILL)
             self.process.wait()
+
+    def close(self):
+        """Also ends those programs, which would write into the directory while it is deleted."""
+        self.kill()
+        wait_until(lambda: not kill_processes_in(self.directory), 30, "the end of the programs")
+
+
+def kill_processes_in(directory):
+    """Returns the number of processes that had this working directory."""
+    count = 0
+    for link in pathlib.Path("/proc").glob("[0-9]*/cwd"):
+        with contextlib.suppress(OSError):
+            if link.readlink() == directory.resolve():
+                os.kill(int(link.parent.name), signal.SIGKILL)
+                count += 1
+    return count
 
 
 def unpack_agent(directory):
