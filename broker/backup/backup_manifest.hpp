@@ -12,8 +12,8 @@
 // A node that has lost its role as the writer may go on uploading or deleting for any time. These
 // rules keep it from harming the next writer, without a lock in the destination:
 //
-// - An upload uses only the chunks of the newest backup, and those with its own number. The latter
-//   are what an interrupted upload has left.
+// - An upload uses only the chunks of the newest backup, and those with its own number, which an
+//   interrupted upload has left.
 // - A node deletes only by a list of backups that it had read before it last confirmed its role.
 //   It spares the newest backup of that list, and all chunks with a higher number.
 //

@@ -2,10 +2,10 @@
 #include "broker/backup/decision_objects.hpp"
 
 #include <algorithm>
-#include <charconv>
 
 #include "broker/backup/decision.hpp"
 #include "broker/start/restore_terms.hpp"
+#include "broker/text/parse_number.hpp"
 #include "storage/tables/definitions_row.hpp"
 
 namespace naru::broker {
@@ -20,19 +20,12 @@ Bytes padded_number(std::uint64_t number) {
   return Bytes(width - std::min(width, digits.size()), '0') + digits;
 }
 
-// Returns 0 unless the text starts with a number.
-std::uint64_t leading_number(BytesView text) {
-  std::uint64_t number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
-}
-
 }  // namespace
 
 std::optional<PartName> PartName::parse(std::uint64_t of_run, BytesView last) {
-  PartName name{of_run, leading_number(last)};
-  if (const std::size_t dash = last.find('-'); dash != BytesView::npos)
-    name.snapshot_at = leading_number(last.substr(dash + 1));
+  const std::size_t dash = last.find('-');
+  PartName name{of_run, parse_number(last.substr(0, dash)).value_or(0)};
+  if (dash != BytesView::npos) name.snapshot_at = parse_number(last.substr(dash + 1)).value_or(0);
   if (name.text() != run_folder(of_run).append("/").append(last)) return std::nullopt;
   return name;
 }
@@ -55,7 +48,8 @@ Result<std::vector<std::uint64_t>> list_runs(BackupDestination& destination) {
   if (!names) return names.error();
   std::vector<std::uint64_t> runs;
   for (const Bytes& name : *names) {
-    if (padded_number(leading_number(name)) == name) runs.push_back(leading_number(name));
+    const std::uint64_t run = parse_number(name).value_or(0);
+    if (padded_number(run) == name) runs.push_back(run);
   }
   return runs;
 }

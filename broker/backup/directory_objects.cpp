@@ -22,7 +22,7 @@ class DirectoryObjects final : public ObjectStore {
       std::error_code error;
       const bool is_new = std::filesystem::create_directory(folder, error);
       if (error) return fault(parent, error);
-      if (auto synced = is_new ? storage::sync_directory(parent) : Result<void>{}; !synced)
+      if (auto synced = is_new ? storage::sync_path(parent) : Result<void>{}; !synced)
         return synced;
     }
     return storage::write_synced_file(root_ / name, content, 0600);

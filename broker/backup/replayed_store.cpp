@@ -2,7 +2,6 @@
 #include "broker/backup/replayed_store.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "broker/backup/decision_objects.hpp"
@@ -10,6 +9,7 @@
 #include "broker/session/command/campaign_row.hpp"
 #include "broker/session/command/command_sender.hpp"
 #include "broker/session/command/name_in.hpp"
+#include "broker/text/parse_number.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/tables/lane_rows.hpp"
 #include "storage/tables/meta.hpp"
@@ -83,8 +83,7 @@ Result<void> ReplayedStore::load() {
     if (row->name.starts_with('$') || row->name.starts_with(campaigns))
       records_.emplace(row->name, row->value);
   }
-  const BytesView run = value_of(run_record_key);
-  std::from_chars(run.data(), run.data() + run.size(), run_);
+  run_ = parse_number(value_of(run_record_key)).value_or(0);
   return rows->status();
 }
 

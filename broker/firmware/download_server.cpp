@@ -3,7 +3,6 @@
 
 #include <fcntl.h>
 #include <pthread.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include <boost/asio/post.hpp>
@@ -14,6 +13,7 @@
 #include "broker/net/socket/descriptor_reserve.hpp"
 #include "storage/base/log.hpp"
 #include "storage/base/rate_limit.hpp"
+#include "storage/base/thread_priority.hpp"
 
 namespace naru::broker {
 namespace {
@@ -88,7 +88,7 @@ Result<void> DownloadServer::start(std::vector<PublicSocket> sockets) {
   }
   thread_ = std::thread{[io = io_] {
     ::pthread_setname_np(::pthread_self(), "downloads");
-    ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), download_niceness);
+    lower_thread_priority(download_niceness);
     io->run();
   }};
   return {};

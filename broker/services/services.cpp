@@ -91,11 +91,14 @@ Services::~Services() = default;
 
 RecordMirror& Services::mirror() { return parts_->mirror; }
 
-Bytes Services::decision_warning() const {
-  return parts_ && parts_->decisions ? parts_->decisions->warning() : Bytes{};
+BackupHealth Services::backup_health() const {
+  if (!parts_) return {};
+  BackupHealth health = parts_->backups ? parts_->backups->health() : BackupHealth{};
+  if (Bytes text = parts_->decisions ? parts_->decisions->warning() : Bytes{}; !text.empty())
+    health.warnings.push_back(std::move(text));
+  health.problem = parts_->erasures.problem();
+  return health;
 }
-
-Bytes Services::erasure_problem() const { return parts_ ? parts_->erasures.problem() : Bytes{}; }
 
 Result<void> Services::open(const Config& config, const Shards& shards, Control& control,
                             Access access) {
@@ -105,8 +108,7 @@ Result<void> Services::open(const Config& config, const Shards& shards, Control&
       config, parts.first, {control, parts.mirror, firmware_health_, config.cluster.witness});
   if (!firmware) return firmware.error();
   parts.firmware = std::move(*firmware);
-  auto backups =
-      BackupSchedule::open(config, config_file_, {control, parts.mirror, backup_health_});
+  auto backups = BackupSchedule::open(config, config_file_, {control, parts.mirror});
   if (!backups) return backups.error();
   parts.backups = std::move(*backups);
   set_ = {.audit = &parts.audit,

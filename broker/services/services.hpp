@@ -44,10 +44,7 @@ class Services {
   RecordMirror& mirror();
   // Both values are read on shard 0. They are empty before open().
   const CopyHealth& firmware_health() const { return firmware_health_; }
-  const BackupHealth& backup_health() const { return backup_health_; }
-  // Both are empty if there is nothing to report. Called on shard 0.
-  Bytes decision_warning() const;
-  Bytes erasure_problem() const;
+  BackupHealth backup_health() const;
 
   void start(bool has_api_listener);
   Result<void> serve_firmware(std::vector<PublicSocket> sockets);
@@ -71,7 +68,6 @@ class Services {
   ServiceSet set_;
   Bytes config_file_;
   CopyHealth firmware_health_;
-  BackupHealth backup_health_;
   std::unique_ptr<Parts> parts_;  // Null before open().
 };
 

@@ -28,8 +28,8 @@ bool write_and_sync(int fd, BytesView content) {
 
 }  // namespace
 
-Result<void> sync_directory(const std::string& path) {
-  if (write_and_sync(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC), {})) return {};
+Result<void> sync_path(const std::string& path) {
+  if (write_and_sync(::open(path.c_str(), O_RDONLY | O_CLOEXEC), {})) return {};
   return Error{Errc::io, "cannot sync " + path + ": " + std::strerror(errno)};
 }
 

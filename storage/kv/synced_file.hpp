@@ -15,7 +15,8 @@ namespace naru::storage {
 // Ends the name of a file that is being written, or whose write was interrupted.
 inline constexpr const char* draft_suffix = ".new";
 
-Result<void> sync_directory(const std::string& path);
+// Syncs a file or a directory.
+Result<void> sync_path(const std::string& path);
 
 // Replaces the file atomically, and syncs it and its directory.
 Result<void> write_synced_file(const std::string& path, BytesView content, unsigned mode = 0640);

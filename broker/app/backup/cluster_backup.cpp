@@ -9,6 +9,7 @@
 #include "broker/calls/peer_call.hpp"
 #include "storage/base/crc32c.hpp"
 #include "storage/base/log.hpp"
+#include "storage/base/thread_priority.hpp"
 #include "storage/kv/synced_file.hpp"
 
 namespace naru::broker {
@@ -237,8 +238,9 @@ awaitable<Result<void>> ClusterBackup::write(std::string directory) {
   const Result<void> gathered = co_await gather_parts();
   if (!gathered) co_return gathered;
   for (const BackupPart& part : manifest_.parts) {
-    auto verifying =
-        run_([path = *partial_ / part.folder()] { return backup_files::verify_copy(path); });
+    auto verifying = run_([path = *partial_ / part.folder()] {
+      return run_on_idle_thread([&] { return backup_files::verify_copy(path); });
+    });
     const Result<void> verified = co_await std::move(verifying);
     if (verified || verified.error().code == Errc::newer) continue;  // Its own build reads it.
     const auto reported = co_await send<SteerBackup>(part.node, "verify");

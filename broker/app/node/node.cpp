@@ -17,7 +17,6 @@
 #include "broker/config/bridge_setup.hpp"
 #include "broker/config/builtin_streams.hpp"
 #include "broker/fleet/alert/alert_set.hpp"
-#include "broker/services/backup/low_priority.hpp"
 #include "broker/services/metrics/sys_topics.hpp"
 #include "broker/services/provisioning/device_registry.hpp"
 #include "broker/session/context/bridge_lock_id.hpp"
@@ -26,6 +25,7 @@
 #include "cluster/lanes/lane_id.hpp"
 #include "cluster/lanes/lane_places.hpp"
 #include "storage/base/log.hpp"
+#include "storage/base/thread_priority.hpp"
 #include "storage/tables/schema.hpp"
 
 namespace naru::broker {
@@ -185,7 +185,9 @@ Result<void> Node::start() {
   start_committer(recovered->next_journal_number);
   threads_.reader = start_thread("naru-reader");
   threads_.copier = start_thread("naru-backup");
-  asio::post(*threads_.copier, lower_thread_priority);
+  // A lower priority would starve a checkpoint, while the cluster pauses its wills for it.
+  constexpr int backup_niceness = 10;
+  asio::post(*threads_.copier, [] { lower_thread_priority(backup_niceness); });
   access_.start();
   start_shards();
   resources_.check_disk();

@@ -103,7 +103,6 @@ class Node {
                      reloader_,
                      access_.denied_users(),
                      services_.firmware_health(),
-                     services_.backup_health(),
                      services_};
   Reloader reloader_;
   NodeControl control_{status_, shards_, rules_, sinks_, reloader_, status_.backup_watch};

@@ -77,7 +77,7 @@ std::vector<std::string> gather_own_problems(const NodeStatus& node,
   add(definition_problems(node));
   add(node.rule_watch.problems());
   add(node.firmware.problems);
-  add({node.services.erasure_problem()});
+  add({node.services.backup_health().problem});
   if (node.store.erasures.is_scrub_overdue) {
     add(
         {"erased data is still in this node's files, because its scrub fails or is overdue; see "
@@ -178,8 +178,7 @@ std::vector<std::string> NodeStatus::own_warnings(const NodeFacts& facts) const 
   std::ranges::move(reloader.certificate_warnings(), std::back_inserter(warnings));
   std::ranges::copy(flapping_watch.warnings(), std::back_inserter(warnings));
   std::ranges::copy(firmware.warnings, std::back_inserter(warnings));
-  std::ranges::copy(backups.warnings, std::back_inserter(warnings));
-  if (const std::string text = services.decision_warning(); !text.empty()) warnings.push_back(text);
+  std::ranges::copy(services.backup_health().warnings, std::back_inserter(warnings));
   if (const std::string text = denied_users.warning(clock.now()); !text.empty())
     warnings.push_back(text);
   if (const std::string text = backup_watch.warning(clock.wall()); !text.empty())
@@ -206,7 +205,8 @@ NodeFacts NodeStatus::gather() const {
       certificate_status(config, listeners, bridges, clock.wall());
   facts.expiries = certificates.expiries;
   facts.certificate_warnings = certificates.warnings;
-  facts.is_backup_overdue = backups.is_overdue || !backup_watch.warning(clock.wall()).empty();
+  facts.is_backup_overdue =
+      services.backup_health().is_overdue || !backup_watch.warning(clock.wall()).empty();
   facts.rule_switches = rules.switches();
   const storage::Committer::Stats stats = threads.committer->stats();
   facts.commits = {stats.commits, stats.units,        stats.bytes,

@@ -26,7 +26,6 @@ namespace naru::broker {
 
 class DeniedUsers;
 class Reloader;
-struct BackupHealth;
 class Services;
 struct CopyHealth;
 
@@ -51,7 +50,6 @@ struct NodeStatus {
   const Reloader& reloader;
   const DeniedUsers& denied_users;
   const CopyHealth& firmware;
-  const BackupHealth& backups;
   const Services& services;
   RuleWatch rule_watch{};
   FlappingWatch flapping_watch{};

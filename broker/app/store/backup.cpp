@@ -12,6 +12,7 @@
 #include "broker/app/store/rollback.hpp"
 #include "broker/config/config.hpp"
 #include "broker/start/restored_store.hpp"
+#include "storage/base/thread_priority.hpp"
 #include "storage/tables/meta.hpp"
 
 namespace naru::broker {
@@ -64,12 +65,14 @@ Result<void> fill(storage::RocksKv& store, const Config& config, const fs::path&
                   BackupFacts& facts) {
   const auto copied = store.checkpoint(partial / store_folder);
   if (!copied) return copied;
-  if (const auto verified = verify_copy(partial / store_folder); !verified)
+  const auto verified = run_on_idle_thread([&] { return verify_copy(partial / store_folder); });
+  if (!verified)
     return Error{Errc::corrupt,
                  "no backup was made, because it could not be restored: " + verified.error().text};
   auto files = list_files(partial / store_folder);
   if (!files) return files.error();
-  const auto summed = add_checksums(partial / store_folder, *files);
+  const auto summed =
+      run_on_idle_thread([&] { return add_checksums(partial / store_folder, *files); });
   if (!summed) return summed;
   count(facts, *files);
   const auto firmware = back_up_firmware(kept_firmware_directory(config), partial);

@@ -77,16 +77,6 @@ Error fault(const fs::path& path, const std::string& text) {
   return {Errc::io, path.string() + ": " + text};
 }
 
-Result<void> sync_path(const fs::path& path) {
-  const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (fd < 0) return fault(path, std::strerror(errno));
-  const int synced = ::fsync(fd);
-  const int error = errno;
-  ::close(fd);
-  if (synced != 0) return fault(path, std::strerror(error));
-  return {};
-}
-
 Result<void> rename_synced(const fs::path& from, const fs::path& to) {
   std::error_code error;
   fs::rename(from, to, error);

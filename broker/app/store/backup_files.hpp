@@ -14,6 +14,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include "storage/base/result.hpp"
+#include "storage/kv/synced_file.hpp"
 
 namespace naru::broker::backup_files {
 
@@ -30,7 +31,7 @@ void to_json(nlohmann::ordered_json& json, const StoredFile& file);
 void from_json(const nlohmann::ordered_json& json, StoredFile& file);
 
 Error fault(const fs::path& path, const std::string& text);
-Result<void> sync_path(const fs::path& path);
+using storage::sync_path;
 Result<void> rename_synced(const fs::path& from, const fs::path& to);
 Result<StoredFiles> list_files(const fs::path& directory);
 Result<void> add_checksums(const fs::path& directory, StoredFiles& files);

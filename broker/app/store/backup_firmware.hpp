@@ -1,6 +1,6 @@
 // broker/app/store/backup_firmware.hpp
 //
-// The firmware files that a node keeps, on their way into a backup and back:
+// Copies the firmware files that a node keeps into a backup, and back:
 //
 //   the node's directory --> BACKUP/firmware --> DATA/firmware --> firmware_directory, if it is set
 //

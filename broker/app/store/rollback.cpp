@@ -67,7 +67,7 @@ bool has_unsynced_writes(const std::string& data_directory) {
 Result<void> mark_rolled_back(const std::string& data_directory, BytesView content) {
   const std::string path = data_directory + rolled_back_file;
   if (std::error_code ignored; std::filesystem::exists(path, ignored))
-    return storage::sync_directory(data_directory);
+    return storage::sync_path(data_directory);
   return storage::write_synced_file(path, content);
 }
 

@@ -1,7 +1,7 @@
 // broker/services/backup/backup_health.hpp
 //
-// BackupHealth is what a node's status says about the section `backup`. A value. Only the writer
-// has anything to say; the other members show its warnings like those of any member.
+// BackupHealth is what a node's status says about backups, decisions and their replay. A value. The
+// other members show the writer's warnings like those of any member.
 #pragma once
 
 #include <string>
@@ -13,6 +13,7 @@ namespace naru::broker {
 
 struct BackupHealth {
   std::vector<std::string> warnings;
+  std::string problem;      // Set while the erasures after a restore are not repeated yet.
   bool is_overdue = false;  // Also set while the last attempt has failed.
 };
 

@@ -16,7 +16,7 @@
 namespace naru::broker {
 namespace {
 
-constexpr unsigned schedule_tick_moments = 5;
+constexpr unsigned schedule_tick_moments = 25;
 constexpr std::uint64_t round_gap_max = 3'600'000, retry_gap_min = 1'000, retry_gap_max = 900'000;
 constexpr const char* omitted_without_key =
     "the configuration, private keys and the decisions since the last backup";
@@ -114,7 +114,6 @@ awaitable<void> BackupSchedule::run() {
       failure_.clear();
       if (!is_in_round_) backups_.reset();
     }
-    parts_.health = judge_health();
     co_await Patience::pause(schedule_tick_moments);
   }
 }
@@ -136,7 +135,6 @@ awaitable<void> BackupSchedule::run_round() {
   }
   next_round_at_ = std::min(next_round_at_, parts_.control.store_now() + gap);
   is_in_round_ = false;
-  parts_.health = judge_health();
 }
 
 std::uint64_t BackupSchedule::millis_until_due() const {
@@ -222,7 +220,7 @@ awaitable<Result<void>> BackupSchedule::prune(StoredBackups backups) {
   co_return Result<void>{};
 }
 
-BackupHealth BackupSchedule::judge_health() const {
+BackupHealth BackupSchedule::health() const {
   BackupHealth health;
   if (writer_since_ == 0) return health;
   const bool has_any = backups_ && !backups_->empty() && !backups_->back().is_damaged;

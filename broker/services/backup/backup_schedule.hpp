@@ -20,7 +20,6 @@ class BackupSchedule {
   struct Parts {
     Control& control;
     RecordMirror& mirror;
-    BackupHealth& health;  // Replaced several times a second.
   };
   // Deletes what an earlier run has staged. Returns null without the section.
   static Result<std::unique_ptr<BackupSchedule>> open(const Config& config, Bytes config_file,
@@ -38,6 +37,7 @@ class BackupSchedule {
   const std::optional<StoredBackups>& backups() const { return backups_; }
   bool is_busy() const;                              // A round runs, or is about to.
   const Bytes& failure() const { return failure_; }  // Of the last round, or empty.
+  BackupHealth health() const;
 
  private:
   awaitable<void> run_round();
@@ -45,7 +45,6 @@ class BackupSchedule {
   awaitable<Result<StoredBackups>> stage_and_upload();
   awaitable<Result<void>> prune(StoredBackups backups);
   std::uint64_t millis_until_due() const;  // 0 if a backup is due now.
-  BackupHealth judge_health() const;
 
   const BackupConfig section_;
   const ClusterConfig cluster_;

@@ -1,13 +1,12 @@
 // broker/services/backup/decision_shipper.cpp
 #include "broker/services/backup/decision_shipper.hpp"
 
-#include <charconv>
-
 #include "broker/backup/decision.hpp"
 #include "broker/calls/ask.hpp"
 #include "broker/records/change_record.hpp"
 #include "broker/records/record_calls.hpp"
 #include "broker/shard/shard_core.hpp"
+#include "broker/text/parse_number.hpp"
 #include "storage/base/log.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -95,8 +94,7 @@ awaitable<bool> DecisionShipper::begin_run() {
   }
   const auto run = std::make_shared<std::uint64_t>(0);
   const auto raise = [listed, run](const RecordSet::Entry& known) -> Served<RecordDecision> {
-    std::from_chars(known.value.data(), known.value.data() + known.value.size(), *run);
-    *run = std::max(*run, *listed) + 1;
+    *run = std::max(parse_number(known.value).value_or(0), *listed) + 1;
     return RecordDecision::put(std::to_string(*run));
   };
   RecordChange change{backup_kind, storage::split_definition_key(run_record_key).second,

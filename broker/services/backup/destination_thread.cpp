@@ -11,10 +11,10 @@
 #include "broker/calls/control.hpp"
 #include "broker/records/change_record.hpp"
 #include "broker/records/record_calls.hpp"
-#include "broker/services/backup/low_priority.hpp"
-#include "broker/start/restore_terms.hpp"
+#include "broker/start/restore_record.hpp"
 #include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"
+#include "storage/base/thread_priority.hpp"
 
 namespace naru::broker {
 namespace {
@@ -40,16 +40,12 @@ DestinationThread::DestinationThread(Control& control, RecordMirror& mirror,
     : control_(control), mirror_(mirror), destination_(std::move(destination)) {
   boost::asio::post(thread_, [] {
     ::pthread_setname_np(::pthread_self(), "naru-upload");
-    lower_thread_priority();
+    make_thread_idle();
   });
 }
 
 Bytes DestinationThread::latest_restore() const {
-  Bytes latest;
-  if (!mirror_.records()) return latest;
-  storage::each_definition(*mirror_.records(), restore_kind,
-                           [&](const Bytes& name, BytesView) { latest = std::max(latest, name); });
-  return latest;
+  return newest_restore_name(mirror_.records().get());
 }
 
 bool DestinationThread::is_writer() const { return control_.home_elsewhere(RecordSet::key) == 0; }

@@ -330,9 +330,7 @@ void LaneGroups::tell(MemberState state, LaneId lane, SessionNumber session, con
     member.window = presence == nullptr ? std::uint16_t{1} : presence->window;
     // A session waits for no SUBACK here, so `packet_id` can carry a tag of its connection. See
     // is_for_former_connection() in lane_queues.cpp.
-    if (context_.settings.shares_by_publisher) {
-      member.packet_id = static_cast<std::uint16_t>(connected.epoch % UINT16_MAX + 1);
-    }
+    if (context_.settings.shares_by_publisher) member.packet_id = connection_tag(connected);
   }
   const LaneId home = lane_of_group(row.filter);
   context_.to_leader_of(home, std::move(member));

@@ -22,6 +22,11 @@ namespace naru::broker {
 
 struct LaneParts;
 
+// Distinguishes the consecutive connections of a session. It is never 0.
+inline std::uint16_t connection_tag(const Session& session) {
+  return static_cast<std::uint16_t>(session.epoch % UINT16_MAX + 1);
+}
+
 class LaneGroups {
  public:
   LaneGroups(LaneContext& context, LaneParts& parts) : context_(context), parts_(parts) {}

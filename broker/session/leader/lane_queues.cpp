@@ -83,7 +83,7 @@ bool could_overtake(const Session& session, const MessageView& view, std::uint8_
 bool is_for_former_connection(const Session* session, const hop::PublishTo& publish) {
   const std::uint16_t tag = publish.reply.place;
   return tag != 0 && session != nullptr && session->connection != 0 &&
-         tag != session->epoch % UINT16_MAX + 1;
+         tag != connection_tag(*session);
 }
 
 }  // namespace

@@ -25,13 +25,12 @@ Error explain_no_backups(broker::BackupDestination& destination) {
                                "); name the right key with --keyfile"};
 }
 
-// naru's exit status for Errc::unavailable says that the broker is unreachable.
+}  // namespace
+
 Error as_failure(Error error) {
   if (error.code == Errc::unavailable) error.code = Errc::io;
   return error;
 }
-
-}  // namespace
 
 Result<OpenedSource> open_backup_source(const SourceChoices& choices) {
   OpenedSource source;

@@ -24,6 +24,9 @@ struct OpenedSource {
   broker::StoredBackups backups;  // At least one.
 };
 
+// For a destination's error. naru's exit status for Errc::unavailable would blame the broker.
+Error as_failure(Error error);
+
 Result<OpenedSource> open_backup_source(const SourceChoices& choices);
 
 // Returns the backup of this name, or without a name the newest that is not after `until`.

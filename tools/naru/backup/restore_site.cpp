@@ -37,8 +37,7 @@ struct SiteRestore {
 
 Error suggest_other_backup(Error error) {
   if (broker::is_backup_damage(error)) error.text += "; choose an older backup with --backup";
-  if (error.code == Errc::unavailable) error.code = Errc::io;
-  return error;
+  return as_failure(std::move(error));
 }
 
 Result<broker::SetupPlan> SiteRestore::plan_files(const broker::BackupManifest& manifest) const {
