@@ -15,8 +15,8 @@
 #include <utility>
 
 #include "broker/app/access/listener_address.hpp"
+#include "broker/app/access/ticket_secret.hpp"
 #include "broker/auth/device_authority.hpp"
-#include "broker/config/cluster_keys.hpp"
 #include "broker/net/socket/http_directory.hpp"
 #include "broker/net/tls/tls_context.hpp"
 #include "storage/base/log.hpp"
@@ -169,13 +169,6 @@ Result<void> open_addresses(const ListenerConfig& listener, std::uint16_t shards
   return {};
 }
 
-// The key that a cluster seals with now. One that cannot be read is told of elsewhere.
-Bytes ticket_secret_of(const Config& config) {
-  if (config.cluster.name.empty()) return {};
-  const auto keys = read_cluster_keys(config.cluster.key_file);
-  return keys && !keys->empty() ? keys->front() : Bytes{};
-}
-
 // Returns an empty string without a device CA, or if it has a fault, which NodeGate reports.
 std::string device_ca_name(const Config& config) {
   if (config.device_ca.empty()) return {};
@@ -228,7 +221,7 @@ void OpenListener::remove_path() const {
 
 std::vector<std::string> make_tls_contexts(const Config& config, TlsContexts& made) {
   std::vector<std::string> faults;
-  const Bytes tickets = ticket_secret_of(config);
+  const Bytes tickets = read_ticket_secret(config);
   const std::string device_ca = device_ca_name(config);
   for (const ListenerConfig& listener : config.listeners) {
     made.emplace_back();
@@ -241,7 +234,7 @@ std::vector<std::string> make_tls_contexts(const Config& config, TlsContexts& ma
 
 std::vector<std::string> make_listener_tls(const Config& config, const ListenerConfig& listener,
                                            std::shared_ptr<const TlsContext>& made) {
-  return make_tls(config, listener, ticket_secret_of(config), device_ca_name(config), made);
+  return make_tls(config, listener, read_ticket_secret(config), device_ca_name(config), made);
 }
 
 std::vector<Problem> tls_notices(const Config& config, const TlsContexts& made, WallMillis now) {
@@ -270,7 +263,8 @@ void add_tls_notices(std::vector<Problem>& notices, const TlsContext& context,
 
 Result<std::vector<OpenListener>> open_listeners(const Config& config, std::uint16_t shards) {
   std::vector<OpenListener> all;
-  const Bytes tickets = ticket_secret_of(config);
+  make_ticket_secret(config);
+  const Bytes tickets = read_ticket_secret(config);
   const std::string device_ca = device_ca_name(config);
   for (const ListenerConfig& listener : config.listeners) {
     const std::size_t first = all.size();

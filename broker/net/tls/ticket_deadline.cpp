@@ -49,6 +49,7 @@ SSL_TICKET_RETURN on_ticket_received(SSL* ssl, SSL_SESSION* session,
 }  // namespace
 
 void enforce_ticket_deadlines(SSL_CTX* context, TlsTerms& terms) {
+  SSL_CTX_set_timeout(context, static_cast<long>(ticket_chain_age_max / Seconds{1}));
   SSL_CTX_set_session_ticket_cb(context, on_ticket_issued, on_ticket_received, &terms);
 }
 

@@ -14,8 +14,10 @@
 
 namespace naru::broker {
 
-// The longest time from a full handshake to a resumption that descends from it.
-inline constexpr Millis ticket_chain_age_max = std::chrono::hours{24};
+// The longest time from a full handshake to a resumption that descends from it. It is also the
+// lifetime of a ticket, and the greatest one that TLS 1.3 allows. A connection gets only one
+// ticket, which must outlast the days that a parked car stays connected.
+inline constexpr Millis ticket_chain_age_max = std::chrono::days{7};
 
 // Makes a server context ignore a ticket after its deadline, which causes a full handshake. The
 // deadline is ticket_chain_age_max after the full handshake, or verified_until() if that is

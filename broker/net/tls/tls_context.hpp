@@ -27,7 +27,7 @@ struct TlsSettings {
   std::string ciphers, ciphersuites;  // For TLS 1.2, for TLS 1.3; empty: OpenSSL's.
   bool only_version_1_3 = false;
   bool require_certificate = false;
-  Bytes ticket_secret{};     // Of all nodes of a cluster; empty: sessions end with this context.
+  Bytes ticket_secret{};     // Of the node or its cluster; empty: sessions end with this context.
   bool checks_dates = true;  // Of client certificates.
   // With a hint, pre-shared keys take the place of all certificates.
   std::string psk_hint{}, psk_file{};

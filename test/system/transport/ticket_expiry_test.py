@@ -1,10 +1,11 @@
-"""A TLS session ticket outlives neither what the handshake verified, nor a day."""
+"""A TLS session ticket outlives neither what the handshake verified, nor a week."""
 import socket
 import ssl
 
 import pytest
 
 from certificates import Authority
+from cluster_actions import naru
 from raw_mqtt import V5, Client, Closed
 from stepped_clock import SteppedClockServer
 
@@ -13,8 +14,8 @@ pytestmark = pytest.mark.unsanitized
 HOUR = 3600
 DAY = 24 * HOUR
 AUTHORITY_LIFE = 30 * DAY  # Set by Authority.
-# OpenSSL accepts a single ticket for two hours, so only the broker's own deadline ends these.
-STEP = HOUR + 600
+WEEK = 7 * DAY
+STEP = DAY + 600  # Each resumption yields a new ticket, so only the broker's deadline ends these.
 
 
 @pytest.fixture(params=[ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3], ids=["tls12", "tls13"])
@@ -67,14 +68,43 @@ def test_no_resumption_after_an_expiry(start, authority, tls, expiring):
         connect(broker, context, session)
 
 
-def test_renewed_tickets_need_a_full_handshake_after_a_day(start, authority):
+def test_renewed_tickets_need_a_full_handshake_after_a_week(start, authority):
     broker = start()
-    context = authority.context(authority.issue("car", "car1"), ssl.TLSVersion.TLSv1_3)
+    car = authority.issue("car", "car1", holds=(-HOUR, 20 * DAY))
+    context = authority.context(car, ssl.TLSVersion.TLSv1_3)
     session = None
     full_handshakes = []
-    for offset in range(0, DAY + 3 * STEP, STEP):
+    for offset in range(0, WEEK + 3 * STEP, STEP):
         broker.set_clock(offset)
         resumed, session = connect(broker, context, session)
         if not resumed:
             full_handshakes.append(offset)
-    assert full_handshakes == [0, (DAY // STEP + 1) * STEP]
+    assert full_handshakes == [0, (WEEK // STEP + 1) * STEP]
+
+
+def test_a_ticket_outlasts_days_a_reload_and_a_restart(start, authority, tls):
+    broker = start()
+    context = authority.context(authority.issue("car", "car1", holds=(-HOUR, 20 * DAY)), tls)
+    _, session = connect(broker, context)
+    naru(broker, "config", "reload")
+    assert connect(broker, context, session)[0]
+    broker.crash_and_restart()
+    broker.set_clock(3 * DAY)
+    assert connect(broker, context, session)[0]
+    [secret] = broker.directory.rglob("tls-tickets.key")
+    assert secret.stat().st_mode & 0o777 == 0o600
+    secret.unlink()
+    broker.restart()
+    assert not connect(broker, context, session)[0]
+
+
+def test_a_certificate_that_is_revoked_during_a_restart_cannot_resume(start, authority, tls):
+    car = authority.issue("car", "car1")
+    broker = start(f"crlfile {authority.revocations()}")
+    context = authority.context(car, tls)
+    _, session = connect(broker, context)
+    authority.revoke(car[0])
+    authority.revocations()
+    broker.restart()
+    with pytest.raises((ssl.SSLError, ConnectionError, Closed)):
+        connect(broker, context, session)
