@@ -248,7 +248,7 @@ constexpr auto rows = std::to_array<RouteRow>({
     .checks_device = true}},
   {"GET", "v1/devices/{device}/distance", get_device_distance, Role::viewer,
    {"getDeviceDistance", "Compute how far a device has moved between two times", "Distance"},
-   "from to trip stream exhaustive",
+   "from to parked trip stream exhaustive",
    {.key = owner, .times = &distance_times,
     .checks_device = true}},
   {"GET", "v1/devices/{device}/state", get_state, Role::viewer,

@@ -126,16 +126,21 @@ awaitable<Result<DistanceAnswer>> measure_distance(Call call, SampleSearch searc
 
 }  // namespace
 
-// GET /v1/devices/DEVICE/distance?from=&to=&trip=&stream=&exhaustive=
+// GET /v1/devices/DEVICE/distance?from=&to=&parked=&trip=&stream=&exhaustive=
 Answer get_device_distance(Call call) {
   auto search = parse_sample_search(call.request);
   if (!search) co_return refuse(search.error());
   const WallMillis now = call.control->wall();
+  const auto ends_parked = flag_parameter(call.request.query, "parked");
+  if (!ends_parked) co_return refuse(ends_parked.error());
+  if (*ends_parked && search->times.to == UINT64_MAX)
+    co_return refuse(400, "parked needs to: the time at which the vehicle was locked");
   if (search->times.to == UINT64_MAX) search->times.to = std::max(now, search->times.from);
   DistanceQuery query;
   query.device = search->device;
   query.range = {search->times.from, search->times.to};
   query.now = now;
+  query.ends_parked = *ends_parked && query.range.to <= now;
   const Result<MeasurementTimes> lost = co_await find_lost_times(call.mirror);
   if (!lost) co_return refuse(lost.error());
   query.erased = *lost;  // The way between the reports around such a time cannot be dated.

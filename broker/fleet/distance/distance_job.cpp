@@ -101,6 +101,7 @@ Result<bool> DistanceJob::run(std::size_t samples) {
     if (!meter_) {
       DistanceQuery of_piece = query_;
       of_piece.range = pieces_[piece_].range;
+      of_piece.ends_parked = query_.ends_parked && of_piece.range.to == query_.range.to;
       meter_ = std::make_unique<DistanceMeter>(std::move(of_piece));
       is_meter_done_ = false;
     }

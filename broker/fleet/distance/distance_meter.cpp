@@ -103,8 +103,24 @@ bool DistanceMeter::is_end_open(Limits limits) const {
          after->at > std::prev(after)->at + road_interval_max && query_.now < after->at + upload_ms;
 }
 
+// It has no fix and no reading, so the speeds bound the way since the last sample.
+void DistanceMeter::add_parked_end() {
+  const WallMillis end = query_.range.to;
+  if (!query_.ends_parked || points_.empty()) return;
+  const Waypoint last = points_.back();
+  if (last.at >= end || last.at + road_interval_max < end) return;
+  points_.push_back({.at = end,
+                     .line_m = last.line_m,
+                     .place = last.place,
+                     .speed = 0.0F,
+                     .is_dated = last.is_dated});
+}
+
 DistanceMeter::Measured DistanceMeter::finish(Limits limits) {
   const auto [from, to] = query_.range;
+  const std::optional<WallMillis> reported_until =
+      points_.empty() ? std::nullopt : std::optional{std::min(points_.back().at, to)};
+  add_parked_end();
   Measured measured{measure_range(points_, query_.range)};
   const WallMillis first = points_.empty() ? to : std::min(points_.front().at, to);
   const WallMillis last = points_.empty() ? to : std::clamp(points_.back().at, from, to);
@@ -117,7 +133,7 @@ DistanceMeter::Measured DistanceMeter::finish(Limits limits) {
   if (measured.is_start_open) measured.way += Way::unseen(static_cast<double>(first - from));
   if (measured.is_end_open) measured.way += Way::unseen(static_cast<double>(to - last));
 
-  if (!points_.empty()) measured.reported_until = std::min(points_.back().at, to);
+  measured.reported_until = reported_until;
   const WallMillis end = std::min(to, query_.now);
   const WallMillis interval =
       points_.size() < 2 ? 0 : points_.back().at - points_[points_.size() - 2].at;

@@ -45,6 +45,8 @@ class DistanceMeter {
   // Returns true if the last waypoint adds nothing to the one before it and `next`.
   bool can_replace_last(const Waypoint& next) const;
   void list_gap(WallMillis from, WallMillis to);
+  // Adds a waypoint for DistanceQuery::ends_parked, unless a sample follows or a pause precedes it.
+  void add_parked_end();
   bool is_end_open(Limits limits) const;
 
   const DistanceQuery query_;

@@ -25,6 +25,8 @@ struct DistanceQuery {
   std::shared_ptr<const ZoneSet> zones;  // May be null.
   Bytes tags_row, tag_history_row;       // Each is empty if the device has none.
   MeasurementTimes erased;
+  bool ends_parked =
+      false;  // Set if the caller knows that the device stood at the end of the range.
 
   const CompiledDefinition& trip() const { return set->trips().front(); }
 };

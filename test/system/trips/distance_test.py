@@ -95,6 +95,27 @@ def test_a_bill_waits_for_the_ramp_of_a_garage(car, is_newest_first):
     assert "reported_until" not in car.ask("trips", end)
 
 
+def test_a_car_that_is_locked_and_sleeps_has_a_final_distance(car):
+    car.send(car.go(2, 0) + car.go(12) + car.go(2, 0))
+    last_report = car.now
+    locked = f"&to={last_report + 20_000}"
+    assert car.ask(more=locked)["status"] == "waiting"
+    bill = car.ask(more=f"{locked}&parked=true")
+    assert (*summary(bill), bill["reported_until"]) == ("complete", 1200, "odometer", last_report)
+    words = "devices", "distance", "car", "--from", str(car.start), "--to", str(car.now + 20_000)
+    assert "complete" in run_naru(car.node, *words, "--parked").stdout
+    assert car.node.api("GET", "/v1/devices/car/distance?parked=true")[0] == 400
+    car.now += 600_000  # The next customer comes.
+    car.send(car.go(1, 0) + car.go(5))
+    assert summary(car.ask(more=locked)) == summary(bill)
+
+
+@pytest.mark.parametrize(("stops", "silence"), [(2, 300_000), (0, 70_000)], ids=["stood", "drove"])
+def test_a_lock_closes_no_time_in_which_the_car_may_have_driven(car, stops, silence):
+    car.send(car.go(2, 0) + car.go(12, 200) + car.go(stops, 0))
+    assert car.ask(more=f"&to={car.now + silence}&parked=true")["status"] == "waiting"
+
+
 @pytest.mark.parametrize("has_state", [True, False])
 def test_an_upload_counts_however_late_it_is(start_broker, join, has_state):
     streams = DEFAULT_SECTIONS.replace("retention 48h", "retention 30d")

@@ -25,7 +25,7 @@ struct HistoryOptions {
   std::string device, from, to, signals, stream, trip;
   std::string order = "asc", format = "geojson";
   std::optional<std::uint64_t> points;
-  bool is_exhaustive = false, has_segments = false, has_flags = false;
+  bool is_exhaustive = false, has_segments = false, has_flags = false, ends_parked = false;
 };
 
 // The path ends with '?' or '&'.
@@ -139,6 +139,7 @@ Outcome print_device_trips(ControlClient& broker, bool json, const HistoryOption
 Outcome print_device_distance(ControlClient& broker, bool json, const HistoryOptions& options) {
   auto path = history_path(options, "distance");
   if (!path) return path.error();
+  if (options.ends_parked) *path += "parked=true&";
   if (!options.trip.empty()) *path += "trip=" + percent_encode(options.trip);
   const auto answer = broker.call({.path = *path, .limit = history_time});
   if (!answer) return answer.error();
@@ -211,6 +212,8 @@ void add_history_commands(CLI::App& app, Invocation& invocation) {
   CLI::App* const distance = add({"distance", "Compute how far a device has moved, as for a bill",
                                   "devices distance car1 --from -2h --to -1h",
                                   with_options(print_device_distance, options)});
+  distance->add_flag("--parked", options->ends_parked,
+                     "State that the device stood at --to, as when it was locked then");
   add_nonempty(*distance, "--trip", "NAME", options->trip,
                "Use this trip definition (default: one that applies to the device)");
   for (CLI::App* const command : {history, track, distance}) {
