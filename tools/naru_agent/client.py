@@ -2,15 +2,22 @@
 
 import random
 import socket
-import time
 import warnings
 from typing import Any
 
 from paho.mqtt import client as paho
 from paho.mqtt.properties import Properties
 
+from . import clock
+
 CONNECT_SECONDS = 5
+PROBE_SECONDS = 30  # A ping follows a publish that has had no response for this long.
 SLOW_BYTES_PER_SECOND = 250
+
+
+def uptime() -> float:
+    """Includes suspensions, so a device that wakes up checks its connection at once."""
+    return clock.uptime_ms() / 1000
 
 
 def make_properties(packet_type: int, **values: object) -> Properties:
@@ -26,7 +33,8 @@ class Client(paho.Client):
             super().__init__(client_id=client_id, protocol=paho.MQTTv5)
         self.reason_codes: dict[int, int] = {}  # Of the PUBACKs received, by packet id.
         self._packet_bytes_max = 1 << 28
-        self._pinged_at = self._received_at = time.monotonic()
+        self._sent_at = self._received_at = self._idle_at = uptime()
+        self._is_pinged = False  # Set by a PINGREQ; cleared by any received byte.
 
     def follow_limits(self, connack: Properties) -> None:
         self._packet_bytes_max = getattr(connack, "MaximumPacketSize", self._packet_bytes_max)
@@ -55,17 +63,27 @@ class Client(paho.Client):
 
     def _sock_recv(self, bufsize: int) -> bytes:
         received = super()._sock_recv(bufsize)
-        self._received_at = time.monotonic()
+        self._received_at, self._is_pinged = uptime(), False
         return received
+
+    def _sock_send(self, buf: bytes | bytearray) -> int:
+        self._sent_at = uptime()
+        return super()._sock_send(buf)
 
     def _check_keepalive(self) -> None:
         """Paho would give up while a ping or its response waits behind a large message."""
-        now = time.monotonic()
+        now, probe_seconds = uptime(), min(self._keepalive, PROBE_SECONDS)
+        if self.is_connected() and not self._is_pinged and not self._out_messages:
+            self._idle_at = now  # No response is outstanding.
+        waited = now - max(self._idle_at, self._received_at)
         in_flight = sum(len(each.payload) for each in self._out_messages.values())
-        if now - self._received_at > 2 * self._keepalive + in_flight / SLOW_BYTES_PER_SECOND:
+        if waited > 2 * probe_seconds + in_flight / SLOW_BYTES_PER_SECOND:
             raise ConnectionError("the broker does not respond")
-        if self.is_connected() and now - self._pinged_at >= self._keepalive:
-            self._pinged_at = now
+        # Messages with QoS 0 keep the connection alive, but do not prove that it works.
+        is_quiet = now - self._sent_at >= self._keepalive
+        is_unproved = waited >= probe_seconds or now - self._received_at >= 2 * self._keepalive
+        if self.is_connected() and (is_quiet or (is_unproved and not self._is_pinged)):
+            self._is_pinged, self._sent_at = True, now
             self._send_simple_command(paho.PINGREQ)
 
     def _create_socket_connection(self) -> socket.socket:

@@ -11,7 +11,7 @@ import functools
 import itertools
 import json
 import logging
-import random
+import signal
 import time
 from collections.abc import Callable
 from typing import Any
@@ -21,15 +21,16 @@ from paho.mqtt.packettypes import PacketTypes
 
 from . import clock
 from .broker_clock import BrokerClock
-from .client import Client, make_properties
+from .client import Client, make_properties, uptime
 from .commands import Commands, make_reply
 from .confirmation import Confirmer, is_answer
 from .firmware_requests import Requests, RequestSender
 from .readings import Backlog, dated_payload
+from .retries import Retries
 from .settings import Settings, split_address
 from .store import DROP_NOTICE, Message, Store
+from .tls import TlsSessions
 
-KEEP_ALIVE_SECONDS = 30
 RETRY_SECONDS = 5
 WINDOW = 10
 WINDOW_BYTES = 8192
@@ -143,9 +144,15 @@ class Connection:
     _runner = concurrent.futures.ThreadPoolExecutor(1)
 
     def __init__(
-        self, settings: Settings, store: Store, commands: Commands, requests: Requests
+        self,
+        settings: Settings,
+        store: Store,
+        commands: Commands,
+        requests: Requests,
+        tls: TlsSessions,
     ) -> None:
-        self._settings, self._commands = settings, commands
+        self._settings, self._commands, self._tls = settings, commands, tls
+        self.accepted_at: float | None = None
         self._client = client = Client(settings.device)
         readings = ReadingSender(settings, store, client)
         self._confirmer = Confirmer(client, settings.device, readings.backlog)
@@ -157,18 +164,21 @@ class Connection:
         client.on_message = self._on_message
         if settings.username or settings.password:
             client.username_pw_set(settings.username or settings.device, settings.password)
-        if settings.ca_file:
-            client.tls_set(settings.ca_file, settings.cert_file or None, settings.key_file or None)
 
-    def run(self, address: str) -> None:
+    def run(self, address: str, retries: Retries) -> None:
         """Raises OSError when the connection ends."""
         terms = make_properties(
             PacketTypes.CONNECT, SessionExpiryInterval=0xFFFFFFFF, ReceiveMaximum=1
         )
         host, port = split_address(address)
-        self._client.connect(host, port, KEEP_ALIVE_SECONDS, clean_start=False, properties=terms)
+        if self._settings.ca_file:
+            self._client.tls_set_context(self._tls.context())
+        keep_alive = self._settings.keep_alive_seconds
+        self._client.connect(host, port, keep_alive, clean_start=False, properties=terms)
         try:
             while not self._client.loop(0.02 if self._unacknowledged else 0.2):
+                if retries.is_woken:
+                    raise ConnectionError("SIGUSR1 asks for a new connection")
                 if self._client.is_connected():
                     self._advance()
         finally:
@@ -200,6 +210,8 @@ class Connection:
     def _on_connect(self, _client: Any, _user: Any, _flags: Any, reason: Any, limits: Any) -> None:
         if reason.value >= FIRST_FAILURE_CODE:
             raise ConnectionError(f"the broker rejects the connection: {reason}")
+        self.accepted_at = uptime()
+        self._tls.remember(self._client.socket())
         self._client.follow_limits(limits)
         self._client.subscribe(self._settings.topic("commands", "+"), 1)
 
@@ -228,12 +240,12 @@ class Connection:
 def stay_connected(
     settings: Settings, store: Store, commands: Commands, requests: Requests
 ) -> None:
-    pause = 1
+    tls, retries = TlsSessions(settings), Retries()
+    signal.signal(signal.SIGUSR1, lambda *_: retries.wake())
     for address in itertools.cycle(settings.brokers):
-        connection, began_at = Connection(settings, store, commands, requests), time.monotonic()
+        connection = Connection(settings, store, commands, requests, tls)
         try:
-            connection.run(address)
+            connection.run(address, retries)
         except OSError as error:
             log.warning("%s: %s", address, error)
-        pause = 1 if time.monotonic() - began_at > KEEP_ALIVE_SECONDS else min(2 * pause, 16)
-        time.sleep(random.uniform(0, pause))  # A fleet must not return all at once.
+            retries.sleep(retries.next_pause(connection.accepted_at, error))

@@ -19,6 +19,7 @@ class Settings:
     ca_file: str = ""
     cert_file: str = ""
     key_file: str = ""
+    keep_alive_seconds: int = 240
     command_keys: tuple[str, ...] = ()
     commands: str = "/etc/naru-agent/commands"
     command_seconds: int = 60
@@ -65,6 +66,8 @@ def read_settings(path: Path) -> Settings:
             raise ValueError("set device to this device's id, without '/', '+' or '#'")
         if not [split_address(each) for each in settings.brokers]:
             raise ValueError("brokers needs at least one address")
+        if settings.keep_alive_seconds > 0xFFFF:
+            raise ValueError("keep_alive_seconds can be at most 65535")
         if (settings.cert_file or settings.key_file) and not settings.ca_file:
             raise ValueError("cert_file and key_file need ca_file, which turns TLS on")
         if bool(settings.firmware_install) != bool(settings.firmware_version):

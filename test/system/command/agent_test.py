@@ -6,6 +6,7 @@ import os
 import pathlib
 import random
 import re
+import signal
 import socket
 import sqlite3
 import subprocess
@@ -15,8 +16,9 @@ import types
 import pytest
 from certificates import Authority, openssl
 from cluster_actions import naru
-from command_devices import report
+from command_devices import await_command, command_events, report, send_command
 from device_agent import Agent, unpack_agent
+from http_api import with_api
 from mobile_link import MobileLink
 from narud_server import DEFAULT_SECTIONS, STATE_RULE, Server, let_pass, wait_until
 from raw_mqtt import V5, Kind
@@ -97,6 +99,25 @@ def test_a_command_behind_a_running_one_can_be_cancelled(own_broker, agent):
     assert (outcome(own_broker, last)[0], agent.runs()) == ("succeeded", ["2"])
 
 
+def test_a_busy_agent_is_not_reported_and_waking_it_ends_no_run(start_broker, agent):
+    broker = start_broker(with_api())
+    with contextlib.closing(MobileLink(broker.port)) as link:
+        agent.start(link.port)
+        wait_until(lambda: "INFO connected" in agent.log(), 30, "the connection")
+        send_command(broker, "car", "first", name="wait")
+        await_command(broker, "car", "first", "running")
+        send_command(broker, "car", "second", name="note")
+        send_command(broker, "other", "later", expires_s=5, if_offline="wait")
+        await_command(broker, "other", "later", "expired")
+        assert broker.get("/v1/devices/car/commands/second")["reason_code"] == "blocked"
+        assert not any(each.get("undelivered") for each in command_events(broker))
+        agent.process.send_signal(signal.SIGUSR1)
+        wait_until(lambda: agent.log().count("INFO connected") == 2, 30, "the new connection")
+        (agent.directory / "go").touch()
+        for name in "first", "second":
+            await_command(broker, "car", name, "succeeded")
+
+
 def test_a_command_that_expires_in_a_stalled_link_does_not_run(own_broker, agent):
     with contextlib.closing(MobileLink(own_broker.port)) as link:
         agent.start(link.port)
@@ -157,7 +178,7 @@ def test_a_reboot_is_reported_after_the_boot_and_not_repeated(own_broker, agent,
         subprocess.run(re.search("ExecStart=(.*)", service)[1].split(), check=True)
         wait_until(lambda: b"rebooting" in (agent.directory / "db-wal").read_bytes(), 60, "a reply")
         agent.take("{}")  # Its transaction follows that of the reply.
-        agent.close()
+        agent.kill()
         link.cut()
     assert own_broker.get(path)["state"] not in FINAL
     agent.start(own_broker.port)
@@ -306,8 +327,31 @@ def test_the_next_broker_is_tried_with_a_certificate(start_broker, own_broker, a
     assert outcome(broker, send(broker, "note"))[0] == "succeeded"
 
 
+def test_tls_is_resumed_until_the_certificate_is_renewed(start_broker, agent):
+    ca = Authority(agent.directory)
+    certificate, key = ca.issue("broker", "localhost")
+    tls = f"cafile {ca.crt}\ncertfile {certificate}\nkeyfile {key}\nrequire_certificate true"
+    broker = start_broker(f"listener auto 127.0.0.1\n{tls}\nuse_identity_as_username true")
+    files = map(str, (ca.crt, *ca.issue("car", "car")))
+    settings = dict(zip(("ca_file", "cert_file", "key_file"), files, strict=True))
+
+    def bytes_of_connection(number):
+        before = link.bytes
+        link.cut()
+        wait_until(lambda: agent.log().count("INFO connected") == number, 60, "the connection")
+        return link.bytes - before
+
+    with contextlib.closing(MobileLink(broker.port)) as link:
+        agent.start(link.port, **settings)
+        wait_until(lambda: "INFO connected" in agent.log(), 30, "the first connection")
+        resumed = bytes_of_connection(2)
+        ca.issue("car", "car")
+        assert resumed < bytes_of_connection(3) - 300
+
+
 @pytest.mark.parametrize(
-    "wrong", [{"pasword": "a"}, {"brokers": "a:1"}, {"device": ""}, {"command_seconds": True},
+    "wrong", [{"keep_alive_seconds": 65536},
+              {"pasword": "a"}, {"brokers": "a:1"}, {"device": ""}, {"command_seconds": True},
               {"brokers": ["mqtt://localhost:1"]}, {"ca_file": "missing"}]
 )
 def test_a_wrong_setting_is_named(agent, wrong):
@@ -394,7 +438,7 @@ def test_an_undated_reading_of_an_earlier_boot_replaces_no_newer_one(start_broke
     agent.start(1)
     agent.take('{"n": 1}')
     agent.take(json.dumps({"n": 2, "measured_at": time.time_ns() // 1_000_000}))
-    agent.close()
+    agent.kill()
     with contextlib.closing(sqlite3.connect(agent.directory / "db")) as db, db:
         db.execute("UPDATE outbox SET boot_id = 'earlier', time_ms = NULL WHERE number = 1")
     agent.start(broker.port)
@@ -427,7 +471,7 @@ def test_a_third_boot_keeps_an_undated_reading_before_a_dated_one(start_broker, 
     long_ago = 1_500_000_000_000
     SteppedClock(agent)
     agent.start(broker.port)
-    agent.close()
+    agent.kill()
     dated = json.dumps({"n": 2} if has_ntp else {"n": 2, "measured_at": long_ago})
     rows = [('{"n": 1}', "first", None), (dated, "second", long_ago if has_ntp else None)]
     with contextlib.closing(sqlite3.connect(agent.directory / "db")) as db, db:
