@@ -65,7 +65,7 @@ TimeRefusal narrow_new_command(HttpRequest& request, const GrantedTimes& times, 
       !StateCondition::parse(guard.condition)->fields().reads_tags()) {
     // A leader of release 0.5.0 would take an omitted age for any age.
     Json body = parse_json(request.body).value_or(Json::object());
-    write_guard_age(body, *command);
+    to_stored_form(body, *command);
     request.body = dump(body);
     return std::nullopt;
   }
@@ -94,8 +94,11 @@ bool filter_elements(Json& list, const TimeGrant& grant, bool (*filter)(Json&, c
 // The reasons of another sender's guard can quote earlier values. After the range, a result and the
 // reason of a waiting guard can have later ones; the reports of a running command show no time.
 bool filter_command(Json& command, const TimeGrant& grant) {
+  const auto erase_reason = [&command] {
+    for (const char* const field : {"queued_reason", "reason_code"}) command.erase(field);
+  };
   if (grant.is_over) {
-    command.erase("queued_reason");
+    erase_reason();
     // The outcome of a withdrawn command has no step; see command_ending.hpp.
     const bool is_late =
         (command.at("state") == "cancelled" || command.at("state") == "superseded") &&
@@ -106,7 +109,7 @@ bool filter_command(Json& command, const TimeGrant& grant) {
       command["result"] = nullptr;
   }
   if (command.value("token_id", "") == grant.token_id) return true;
-  command.erase("queued_reason");
+  erase_reason();
   if (command.at("state") == "rejected") command["result"] = nullptr;
   return has_granted_time(command, "created_at", grant);
 }
@@ -165,8 +168,9 @@ bool filter_distance(Json& body, const TimeGrant& grant) {
   return true;
 }
 
-// Tags have no time.
+// Tags have no time, and the traffic includes that of earlier renters.
 bool filter_device(Json& device, const TimeGrant& grant) {
+  device.erase("traffic");
   device["tags"] = Json::object();
   if (!has_granted_time(device.at("position"), "at", grant)) device["position"] = nullptr;
   for (const char* const field : {"last_seen", "connected_at"}) {

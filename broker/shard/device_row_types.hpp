@@ -12,9 +12,11 @@
 #include "broker/fleet/device/late_uploads.hpp"
 #include "broker/fleet/device/presence_row.hpp"
 #include "broker/fleet/device/state_condition.hpp"
+#include "broker/fleet/device/traffic_row.hpp"
 #include "broker/fleet/lorawan/lorawan_row.hpp"
 #include "broker/fleet/mapping/mapped_row.hpp"
 #include "broker/session/command/command_sender.hpp"
+#include "broker/session/command/offline_choice.hpp"
 #include "broker/session/leader/command_holds.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -57,6 +59,8 @@ bool decode_device_row(DeviceRowKind kind, BytesView value, const Visitor& visit
     case DeviceRowKind::late_samples: return as("late_samples", LateSamplesRow{});
     case DeviceRowKind::tag_history: return as("tag_history", TagHistory{});
     case DeviceRowKind::late_uploads: return as("late_uploads", LateUploads{});
+    case DeviceRowKind::offline_choice: return as("offline_choice", OfflineChoiceRow{});
+    case DeviceRowKind::traffic: return as("traffic", TrafficRow{});
   }
   return false;
 }

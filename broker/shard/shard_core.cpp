@@ -424,6 +424,7 @@ struct ShardCore::To {
   void operator()(hop::CommandRequest& h) const { shard.lanes_.parts().copies.on(h); }
   void operator()(hop::UnreadableReply& h) const { shard.lanes_.commands().on(h); }
   void operator()(hop::ReplyPath& h) const { shard.lanes_.commands().unheard().on(h); }
+  void operator()(hop::Traffic& h) const { shard.fleet().traffic().on(h); }
   void operator()(hop::RecipientReady& h) const { shard.devices_->mappings.on(h); }
   void operator()(hop::RecipientQuery& h) const { shard.devices_->mappings.on(h); }
   void operator()(hop::RecipientCheck& h) const { shard.front_->mapped_devices().on(h); }

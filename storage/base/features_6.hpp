@@ -28,5 +28,9 @@ inline constexpr Feature join_tokens{6, "joining with a token"};
 inline constexpr Feature noted_decisions{6, "noting erasures and cancellations"};
 inline constexpr Feature node_firmware{6, "keeping firmware on the nodes of a cluster"};
 inline constexpr Feature scheduled_backups{6, "the section backup"};
+// At version 5 a command that is not arriving has no event.
+inline constexpr Feature undelivered_events{6, "if_offline"};
+// At version 5 a node counts only the devices whose lanes it leads, and stores no count.
+inline constexpr Feature device_traffic{6, "counting the traffic of devices"};
 
 }  // namespace naru::feature

@@ -54,8 +54,10 @@ enum class DeviceRowKind : char {
   mapped = 'j',
   served = 'z',
   pause = 'P',
-  // This needs format version 6.
+  // These need format version 6.
   late_uploads = 'L',
+  offline_choice = 'O',
+  traffic = 'T',
 };
 
 // Returns true for the kinds of row that telemetry changes.

@@ -242,6 +242,9 @@ Answer store_campaign(Call call, Campaign campaign, std::vector<Bytes> devices, 
 }
 
 Answer create_campaign(Call call, Campaign campaign, CampaignRequest request) {
+  const auto fits =
+      check_format(parse_command(request.plan.command).value(), call.control->format().version);
+  if (!fits) co_return refuse(fits.error());
   std::optional<HttpResponse> refusal =
       co_await refuse_unknown_zones(call.control, request.plan.where);
   if (refusal) co_return std::move(*refusal);

@@ -6,8 +6,7 @@
 #include <tuple>
 
 #include "broker/net/http/reply.hpp"
-#include "broker/session/leader/command_senders.hpp"
-#include "broker/session/leader/lane_guards.hpp"
+#include "broker/shard/shard_core.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {
@@ -79,7 +78,8 @@ Result<HistoryQuery> parse_history_query(const Query& query, BytesView piece) {
   return history;
 }
 
-HistoryPage history_page(LaneState& lane, BytesView device, const HistoryQuery& query) {
+HistoryPage history_page(ShardCore& core, BytesView device, const HistoryQuery& query) {
+  LaneState& lane = core.lanes().lane(cluster::lane_of(device));
   HistoryPage page;
   PageBudget budget = query.budget;
   for (const CommandRow& row : selected_rows(lane.ledger(), device, query)) {
@@ -87,12 +87,12 @@ HistoryPage history_page(LaneState& lane, BytesView device, const HistoryQuery& 
       page.next = position_of(page.commands.back());
       break;
     }
-    std::optional<CommandGuard> guard = LaneGuards::find(lane, row);
+    const std::optional<CommandGuard>& guard =
+        page.commands.emplace_back(list_command(core, lane, row)).guard;
     budget.add_entry(row.device.size() + row.id.size() + row.name.size() + row.group.size() +
                      row.payload.size() + row.result.size() +
                      (guard ? guard->condition.size() : 0) +
                      row.steps.size() * sizeof(storage::CommandStep));
-    page.commands.push_back({row, std::move(guard), CommandSenders::find(lane, row)});
   }
   return page;
 }

@@ -33,6 +33,6 @@ struct HistoryPage {
 
 // A query without parameters continues at `piece`, which is the `next` of a page or empty.
 Result<HistoryQuery> parse_history_query(const Query& query, BytesView piece);
-HistoryPage history_page(LaneState& lane, BytesView device, const HistoryQuery& query);
+HistoryPage history_page(ShardCore& core, BytesView device, const HistoryQuery& query);
 
 }  // namespace naru::broker

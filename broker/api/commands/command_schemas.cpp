@@ -34,7 +34,8 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
     expires_s:int Seconds until it expires; 60 by default
     id:str An idempotency key
     group:str It supersedes the device's pending commands of this group
-    guard:Guard)"},
+    guard:Guard
+    if_offline:OfflineChoice)"},
   {"CommandStep", "A state that a command has had", R"(
     state!CommandState
     at!int The time of the change)"},
@@ -46,14 +47,15 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
     payload!any Its arguments
     group!str? Its group
     state!CommandState
-    version!int Counts its states and progress reports
+    version!int Counts its states, its progress reports and the event `undelivered`
     created_at!int The time of its creation
     expires_at!int The time at which it expires
     states![CommandStep]
-    result!any The device's result, or the broker's reason for a rejection
+    result!any The device's result, or the `reason` for which the broker has ended it
     sender:str The caller that sent it, as in the audit stream, or source:NAME
     token_id:str The id of the sender's token
     guard:Guard
+    reason_code:CommandReason
     queued_reason:str What delays it, for people
     warnings:[str] When it is sent: present if the end of the token has shortened `expires_s`)"},
   {"Commands", "A device's commands, oldest first", R"(
@@ -76,9 +78,12 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
     at!int The time of the change
     version!int The command's version
     result!any The result so far
+    reason_code:CommandReason
+    undelivered:bool Present in the one event which says that the command is not arriving
+    queued_reason:str With `undelivered`: what delays it, for people
     sender:str In the first event: the caller that sent it
     payload:any In the first event: the arguments
-    expires_at:int In the first event: the time of expiry)"},
+    expires_at:int In the first event, and with `undelivered`: the time of expiry)"},
   {"HeldCommand", "A command or campaign that waits for an operator", R"(
     device!str The device; empty for a campaign
     id!str Its id
@@ -97,7 +102,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
     failed_percent!int The share of failures among the results
     min_results:int The number of results to wait for)"},
   {"CampaignRequest", "A new campaign", R"(
-    command:CommandRequest Required without `firmware`. With it, only `expires_s`, `guard` and the name `naru-firmware`
+    command:CommandRequest Required without `firmware`. With it, only `expires_s`, `guard`, `if_offline` and the name `naru-firmware`
     id:str Its name, and an idempotency key
     devices:[str] Select these devices
     match:str Select the known devices that match this pattern

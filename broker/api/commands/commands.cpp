@@ -135,7 +135,7 @@ Answer list_commands(Call call) {
   const bool is_paged = query->limit.has_value();
   if (!is_paged) query->budget = piece.budget;
   Question<HistoryPage> question = [device, query = std::move(*query)](ShardCore& core) {
-    return history_page(core.lanes().lane(cluster::lane_of(device)), device, query);
+    return history_page(core, device, query);
   };
   auto asking = ask<HistoryPage>(call.control, call.control->shard_of(device), std::move(question));
   const HistoryPage page = co_await std::move(asking);

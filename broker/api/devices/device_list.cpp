@@ -28,12 +28,35 @@ constexpr std::size_t listed_signals_max = 16, signal_name_bytes_max = 128;
 // A filter tests this many devices in one event loop iteration. A node's shards share the steps.
 constexpr std::size_t filter_step_devices = 1'000, filter_steps_per_page = 32;
 
-// A connected device is seen right now, whenever the page is made.
+bool is_by_bytes(DeviceOrder order) {
+  return order == DeviceOrder::bytes_today || order == DeviceOrder::bytes_month;
+}
+
+std::uint64_t bytes_in_order(DeviceOrder order, const TrafficRow& traffic) {
+  return (order == DeviceOrder::bytes_today ? traffic.today : traffic.month).bytes();
+}
+
+Json traffic_json(const TrafficCounts& counts) {
+  return {{"bytes", counts.bytes()},
+          {"bytes_in", counts.bytes_in},
+          {"bytes_out", counts.bytes_out},
+          {"connects", counts.connects}};
+}
+
+// Returns the depth of the queue or the bytes by which a device of the API is sorted.
+std::uint64_t listed_amount(DeviceOrder order, const Json& device) {
+  if (!is_by_bytes(order)) return device.at("queued").get<std::uint64_t>();
+  if (!device.contains("traffic")) return 0;
+  const char* const period = order == DeviceOrder::bytes_today ? "today" : "month";
+  return device.at("traffic").at(period).at("bytes").get<std::uint64_t>();
+}
+
+// By last_seen, connected devices come first and by id, since each packet would move them.
 Bytes position_of(DeviceOrder order, BytesView id, bool is_connected, WallMillis last_seen,
-                  std::uint64_t queued) {
+                  std::uint64_t amount) {
   if (order == DeviceOrder::id) return Bytes{id};
   const std::uint64_t seen = is_connected ? ~std::uint64_t{0} : last_seen;
-  const Bytes rank = std::to_string(~(order == DeviceOrder::queued ? queued : seen));
+  const Bytes rank = std::to_string(~(order == DeviceOrder::last_seen ? seen : amount));
   return Bytes(rank_digits - rank.size(), '0').append(rank).append(id);
 }
 
@@ -126,7 +149,8 @@ class PageCollector {
     }
   }
 
-  // Offers the devices whose rank is not the lowest: those that were seen, or that have a queue.
+  // Offers the devices whose rank is not the lowest: those that were seen, or have a queue or
+  // bytes.
   void offer_ranked(LaneState& lane) {
     if (query_.order == DeviceOrder::last_seen) {
       offer_group(lane, Group::connected);
@@ -134,6 +158,12 @@ class PageCollector {
     } else if (query_.order == DeviceOrder::queued) {
       if (query_.after.empty() && wants_connected(true)) note_connected_queues(lane);
       offer_group(lane, Group::queued);
+    } else if (is_by_bytes(query_.order)) {
+      core_.fleet().traffic().each(lane, [&](BytesView id, const TrafficRow& traffic) {
+        const std::uint64_t bytes = bytes_in_order(query_.order, traffic);
+        if (can_enter(position_of(query_.order, id, false, 0, bytes)) && matches(id))
+          offer(lane, id);
+      });
     }
   }
 
@@ -191,12 +221,17 @@ class PageCollector {
       return;
     const std::optional<PresenceRow> row = core_.fleet().presence().describe(lane, id);
     if (!row) return;
-    const std::uint64_t queued =
-        query_.order == DeviceOrder::queued ? queue_depth(core_, lane, id) : 0;
-    Bytes position = position_of(query_.order, id, row->connected, row->last_seen, queued);
+    Bytes position =
+        position_of(query_.order, id, row->connected, row->last_seen, amount_of(lane, id));
     if (!can_enter(position)) return;
     ids_.emplace(std::move(position), id);
     if (ids_.size() > capacity_ + 1) ids_.erase(std::prev(ids_.end()));
+  }
+
+  std::uint64_t amount_of(LaneState& lane, BytesView id) const {
+    if (is_by_bytes(query_.order))
+      return bytes_in_order(query_.order, core_.fleet().traffic().find(lane, id));
+    return query_.order == DeviceOrder::queued ? queue_depth(core_, lane, id) : 0;
   }
 
   void offer_group(LaneState& lane, Group group) {
@@ -258,8 +293,12 @@ Result<DeviceQuery> parse_device_query(const Query& query) {
     parsed.order = DeviceOrder::last_seen;
   } else if (sort == "queued") {
     parsed.order = DeviceOrder::queued;
+  } else if (sort == "bytes_today") {
+    parsed.order = DeviceOrder::bytes_today;
+  } else if (sort == "bytes_month") {
+    parsed.order = DeviceOrder::bytes_month;
   } else if (!sort.empty() && sort != "id") {
-    return Error{Errc::invalid, "sort must be id, last_seen or queued"};
+    return Error{Errc::invalid, "sort must be id, last_seen, queued, bytes_today or bytes_month"};
   }
   if (!text_parameter(query, "connected").empty()) parsed.connected = *connected;
   parsed.prefix = text_parameter(query, "prefix");
@@ -296,6 +335,9 @@ Json device_json(ShardCore& core, BytesView device) {
     json["gateway"] = gateway;
   json["disconnect_reason"] = text(has_ended ? disconnect_reason_name(row->reason) : "");
   json["queued"] = queue_depth(core, lane, device);
+  const TrafficRow traffic = core.fleet().traffic().find(lane, device);
+  json["traffic"] = {{"today", traffic_json(traffic.today)},
+                     {"month", traffic_json(traffic.month)}};
   json["position"] = position_json(lane.devices(), device, core.lanes().context().wall);
   json["tags"] = tags_json(decode_tags(lane.devices().find({DeviceRowKind::tags, device})).tags);
   if (const MappingSet* const mappings = core.settings().fleet.mappings.get()) {
@@ -334,7 +376,7 @@ Json merge_devices(const std::vector<Json>& parts, const Query& query) {
     const Json& seen = each.at("last_seen");
     return position_of(
         wanted.order, each.at("id").get_ref<const Bytes&>(), each.at("connected").get<bool>(),
-        seen.is_null() ? 0 : seen.get<WallMillis>(), each.at("queued").get<std::uint64_t>());
+        seen.is_null() ? 0 : seen.get<WallMillis>(), listed_amount(wanted.order, each));
   };
   return ListPage{"devices", cursor_of, wanted.limit, std::less{}, tags_and_signals_bytes}.merge(
       parts);

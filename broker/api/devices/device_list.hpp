@@ -6,8 +6,9 @@
 // is the last position, so a page needs no state on the server.
 //
 // A shard seeks in each lane's table and DeviceIndex. In the order by queue depth, the first page
-// also checks each connected device. A filter has no index, so a page tests a bounded number of
-// devices, and can be short or empty although it has a `next`.
+// also checks each connected device. In an order by bytes, each page checks each device. A filter
+// has no index, so a page tests a bounded number of devices, and can be short or empty although it
+// has a `next`.
 #pragma once
 
 #include "broker/calls/call.hpp"
@@ -17,7 +18,8 @@
 namespace naru::broker {
 
 struct DeviceQuery {
-  enum class Order : std::uint8_t { id, last_seen, queued };  // The last two: highest first.
+  // All but the first have the highest first.
+  enum class Order : std::uint8_t { id, last_seen, queued, bytes_today, bytes_month };
   Order order = Order::id;
   std::optional<bool> connected;
   Bytes prefix, search, after;

@@ -50,10 +50,18 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::device_schem
     count!int? How many were found; null for a place that an erasure does not search
     names![str] Up to 100 of their topics, streams, paths, ids or keys
     reason!str Why they stay, and how to remove them)"},
+  {"TrafficCounts", "What has passed a device's own connections, with TLS and without TCP and IP", R"(
+    bytes!int The sum of both directions
+    bytes_in!int From the device
+    bytes_out!int To the device
+    connects!int Accepted connections)"},
+  {"DeviceTraffic", "A device's traffic by UTC. Absent if it has none in this month.", R"(
+    today!TrafficCounts
+    month!TrafficCounts)"},
   {"Device", "A device and its current or last connection", R"(
     id!str Its client id
     connected!bool Whether it has a connection
-    last_seen!int? Now, the end of its last connection, or its last report through a gateway
+    last_seen!int? Its last packet, or its last report through a gateway; up to 10 s behind
     connected_at!int? The start of the connection
     address!str? Its network address
     node!int? The node of the connection
@@ -62,6 +70,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::device_schem
     gateway:str The client id of the gateway through which it is attached
     disconnect_reason!DisconnectReason?
     queued!int Messages in its queue
+    traffic:DeviceTraffic
     position:Position?
     tags:{str} Its tags
     mapped_commands:[str] The command names that its mappings list

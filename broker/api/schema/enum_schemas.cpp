@@ -3,6 +3,7 @@
 #include "broker/config/sink_config.hpp"
 #include "broker/fleet/device/presence_row.hpp"
 #include "broker/session/command/campaign_row.hpp"
+#include "broker/session/command/command_reason.hpp"
 #include "broker/session/command/ledger.hpp"
 
 namespace naru::broker {
@@ -12,6 +13,13 @@ Bytes command_state_words() {
   Bytes words;
   for (std::size_t state = 0; state < command_state_count; ++state)
     words.append(" ").append(name(static_cast<CommandState>(state)));
+  return words;
+}
+
+Bytes command_reason_words() {
+  Bytes words;
+  for (std::size_t reason = 1; reason < command_reason_count; ++reason)
+    words.append(" ").append(name(static_cast<CommandReason>(reason)));
   return words;
 }
 
@@ -55,11 +63,18 @@ std::vector<EnumSchema> enum_schemas() {
      "`connection_lost`: closed without DISCONNECT. `node_down`: the node stopped or was cut off. "
      "The others name MQTT 5 reason codes."},
     {"PresenceChange", "connected disconnected", "Whether a connection began or ended"},
-    {"DeviceOrder", "id last_seen queued", "The order of the device list"},
+    {"DeviceOrder", "id last_seen queued bytes_today bytes_month", "The order of the device list"},
     {"OpenAlertOrder", "device inbox", "`inbox`: the unacknowledged ones first, and of each kind the newest"},
     {"CommandState", command_state_words(),
      "`queued`: stored. `sent`: published. `delivered`: acknowledged by PUBACK. `accepted` and "
      "`running` are the device's reports of progress. All other states are final."},
+    {"CommandReason", command_reason_words(),
+     "Why a command waits, or why the broker has ended it. Absent if nothing delays the command, "
+     "or if its device has reported the final state."},
+    {"OfflineChoice", "notify wait fail",
+     "`notify`: wait, and make the event `undelivered` if the command is not arriving; the default. "
+     "`wait`: wait without that event; the default in a campaign. `fail`: reject the command at "
+     "once if its device is offline."},
     {"HoldReason", "clock restore", "A wrong clock, or a restore from a backup or another loss of data"},
     {"CampaignState", "preparing scheduled running paused held completed cancelled aborted",
      "`preparing`: storing its devices. `scheduled`: waiting for `start_at`. `held`: waiting for "

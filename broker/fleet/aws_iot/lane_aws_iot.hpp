@@ -34,7 +34,8 @@ class LaneAwsIot final : public DeviceProtocol {
   // A job that has gone beyond `queued` stays a job. A new command has no step yet.
   bool claims(const CommandRow& command) const override {
     return command.name.starts_with(job_only_prefix) ||
-           (command.steps.size() > 1 && jobs_.is_job(command));
+           (!command.steps.empty() && state_of(command) != CommandState::queued &&
+            jobs_.is_job(command));
   }
   bool is_unacknowledged(const CommandRow& command) const override {
     return state_of(command) == CommandState::delivered && jobs_.is_job(command);

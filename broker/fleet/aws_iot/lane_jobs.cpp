@@ -58,7 +58,7 @@ bool was_withdrawn_from_device(const CommandRow& row) {
 
 // A device's first report also adds the step `delivered`, in the same record.
 std::optional<CommandState> state_before_last_record(const CommandRow& row) {
-  if (row.steps.size() < 2) return std::nullopt;
+  if (state_of(row) == CommandState::queued) return std::nullopt;
   return row.steps[row.steps.size() - 2].state;
 }
 

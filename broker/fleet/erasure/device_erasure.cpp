@@ -78,7 +78,8 @@ bool DeviceErasure::prepare(LaneState& lane, LaneParts& parts, UnitDraft& unit) 
     return false;
   }
   for (const CommandRow* row : open)
-    parts.commands.stop(lane, *row, CommandState::cancelled, "the device was erased");
+    parts.commands.stop(lane, *row, CommandState::cancelled,
+                        sentence(CommandReason::device_erased));
   return open.empty() && !parts.commands.is_writing(scope_.device) &&
          parts.clients.is_settled(scope_.device);
 }
@@ -119,6 +120,7 @@ void DeviceErasure::erase_all(LaneState& lane, LaneParts& parts, LaneFleet& flee
                               UnitDraft& unit) {
   NARU_INVARIANT(lane.ledger().usage_of(scope_.device).open == 0);  // See prepare().
   fleet.alerts().on_device_erased(lane, scope_.device, unit);
+  fleet.traffic().forget(scope_.device);
   for (const auto& [kind, id] : parts.rows.names_of(lane, scope_.device)) {
     count_device_row(kind, *parts.rows.latest(lane, {kind, id}), report_);
     parts.rows.put(lane, {kind, id}, {}, unit);

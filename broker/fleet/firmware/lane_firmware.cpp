@@ -141,19 +141,22 @@ void LaneFirmware::answer(LaneState& lane, const Bytes& device, const FirmwareRe
   replies_.add(device, {firmware_topic(device, "response"), out.finish(), presence->connection});
 }
 
-Bytes LaneFirmware::explain_delay(const CommandRow& command) const {
+CommandDelay LaneFirmware::explain_delay(const CommandRow& command) const {
   if (!progresses_while_accepted(command) || state_of(command) != CommandState::accepted) return {};
   LaneState& lane = context_.led(cluster::lane_of(command.device));
   const CommandVerdict decided = decide_step(lane, command, FirmwareRequest::Step::install);
   if (waits_for(decided, {verdict::Wait::Reason::guard}))
-    return "It may not install now: " + std::get<verdict::Wait>(decided).guard_failure + ".";
+    return {CommandReason::waiting_for_guard,
+            "It may not install now: " + std::get<verdict::Wait>(decided).guard_failure + "."};
   const Bytes prefix = name_in(command.device, command.id) + '/';
   const auto& newest = tickets_[lane.lane()].newest;
   const auto ticket = newest.lower_bound(prefix);
   if (ticket != newest.end() && ticket->first.starts_with(prefix))
-    return "The device has an address for the file, and has not begun to install.";
-  return "The device has not asked for the file lately. An ACL must let it write and read " +
-         firmware_topic(command.device, "#") + ".";
+    return {CommandReason::no_reply,
+            "The device has an address for the file, and has not begun to install."};
+  return {CommandReason::no_reply,
+          "The device has not asked for the file lately. An ACL must let it write and read " +
+              firmware_topic(command.device, "#") + "."};
 }
 
 void LaneFirmware::on_report(const hop::StreamAppend& report, const ReportHead& head) {

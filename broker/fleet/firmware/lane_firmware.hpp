@@ -51,7 +51,7 @@ class LaneFirmware final : public DeviceProtocol {
   bool progresses_while_accepted(const CommandRow& command) const override {
     return command.name == firmware_command;
   }
-  Bytes explain_delay(const CommandRow& command) const override;
+  CommandDelay explain_delay(const CommandRow& command) const override;
   void on_command_written(LaneState& lane, const CommandRow& command, UnitDraft& unit) override;
   void on_command_settled(LaneState& lane, const CommandRow& command, bool has_failed) override;
   void on_tick() override;

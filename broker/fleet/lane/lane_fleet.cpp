@@ -41,7 +41,8 @@ LaneFleet::LaneFleet(LaneContext& context, DeviceRows& rows, const LaneClients& 
     : context_(context),
       commands_(commands),
       replies_(context, rows, outboxes, publisher),
-      presence_(context, rows, clients, streams, outboxes, publisher, enabled_),
+      traffic_(context, rows, clients),
+      presence_(context, rows, clients, streams, outboxes, publisher, enabled_, traffic_),
       index_(context, clients, presence_),
       alerts_(context, rows, streams, outboxes, publisher),
       states_(context, rows, clients, replies_, enabled_, alerts_),
@@ -117,6 +118,7 @@ void LaneFleet::add_guard_times(BytesView device, const CommandGuard& guard,
 void LaneFleet::on_tick() {
   flush();
   presence_.tick();
+  traffic_.tick();
   alerts_.tick();
   replays_.tick();
   states_.runs().sweep();
@@ -126,6 +128,13 @@ void LaneFleet::on_connected(const Presence& presence) {
   presence_.on_connected(presence);
   const LaneId lane = cluster::lane_of(presence.client_id);
   index_.note_change(lane, presence.client_id, DeviceIndex::Group::connected);
+}
+
+void LaneFleet::on_disconnected(const hop::Detach& detach) {
+  flush();
+  presence_.on_disconnected(detach);
+  index_.note_change(cluster::lane_of(detach.client_id), detach.client_id);
+  commands_.delays().on_disconnected(detach.client_id);
 }
 
 void LaneFleet::on_resumed(BytesView device) {

@@ -1,7 +1,7 @@
 // broker/fleet/lane/lane_fleet.hpp
 //
-// LaneFleet is what a lane's leader does for every device, whatever its protocol: presence, state,
-// alerts and the check of guards. It is also the entrance for appends to `$state`.
+// LaneFleet is what a lane's leader does for every device, whatever its protocol: presence,
+// traffic, state, alerts and the check of guards. It is also the entrance for appends to `$state`.
 //
 // No IO. Used on one shard. Owned by ShardFleet.
 #pragma once
@@ -30,6 +30,7 @@ class LaneFleet final : public DeviceEvents, public CommandDelivery {
   bool on_report(hop::StreamAppend& report, UnitDraft& unit);
 
   LanePresence& presence() { return presence_; }
+  LaneTraffic& traffic() { return traffic_; }
   LaneAlerts& alerts() { return alerts_; }
   ErasedRanges& erased() { return erased_; }
   DeviceIndex& index() { return index_; }
@@ -45,16 +46,13 @@ class LaneFleet final : public DeviceEvents, public CommandDelivery {
   }
   void on_tick() override;
   void flush() override { telemetry_.flush(); }
+  void on_stopping() override { traffic_.save_all(); }
   void on_connected(const Presence& presence) override;
   void on_resumed(BytesView device) override;
   void on_session_resumed(LaneState& lane, const Session& session) override {
     replays_.request(lane, session);
   }
-  void on_disconnected(const hop::Detach& detach) override {
-    flush();
-    presence_.on_disconnected(detach);
-    index_.note_change(cluster::lane_of(detach.client_id), detach.client_id);
-  }
+  void on_disconnected(const hop::Detach& detach) override;
   void on_session_settled(LaneState& lane, BytesView client_id) override {
     index_.note_change(lane.lane(), client_id);
   }
@@ -76,6 +74,7 @@ class LaneFleet final : public DeviceEvents, public CommandDelivery {
   LaneCommands& commands_;
   DeviceProtocols all_, enabled_;
   DeviceReplies replies_;
+  LaneTraffic traffic_;
   LanePresence presence_;
   DeviceIndex index_;
   LaneAlerts alerts_;

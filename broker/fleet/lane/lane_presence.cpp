@@ -13,6 +13,7 @@
 #include "broker/session/leader/lane_streams.hpp"
 #include "broker/session/publish/publisher.hpp"
 #include "broker/session/topics/device_topics.hpp"
+#include "storage/base/features_6.hpp"
 #include "storage/base/invariant.hpp"
 #include "storage/tables/schema.hpp"
 
@@ -75,6 +76,14 @@ BytesView LanePresence::gateway_of(BytesView device, const PresenceRow& row) con
   return clients_.gateways().name_of(device, row.connection);
 }
 
+WallMillis LanePresence::find_last_packet(BytesView device, const PresenceRow& row) const {
+  const ClusterView& view = context_.settings.cluster;
+  if (row.node() != view.member && !view.supports(feature::device_traffic)) return context_.wall;
+  const WallMillis reported = traffic_.last_packet(device);
+  const WallMillis known = reported != 0 ? reported : notes_.of(device).begun_at;
+  return std::min(std::max(known, row.connected_at), context_.wall);
+}
+
 void LanePresence::mark_lost(const LaneState& lane, PresenceRow& row) const {
   const LaneNotes& notes = notes_[lane.lane()];
   const bool was_stopped = context_.settings.cluster.member == 0 && context_.settings.was_stopped;
@@ -130,7 +139,7 @@ void LanePresence::on_connected(const Presence& presence) {
     if (last->connection == presence.connection) return;
     const Presence* const older = clients_.find_device(presence.client_id);
     if (older != nullptr && older != &presence) {
-      end_connection(*last, taken_over, context_.wall);
+      end_connection(*last, taken_over, find_last_packet(presence.client_id, *last));
     } else {
       mark_lost(lane, *last);
     }
@@ -160,7 +169,9 @@ void LanePresence::on_report(const hop::StreamAppend& report) {
     return;
   LaneState& lane = context_.led(report.lane);
   std::optional<PresenceRow> row = latest(lane, report.key);
-  if (row && (row->connected || row->last_seen + resolution > message.stamp.received_at)) return;
+  if (row && row->connected)
+    return traffic_.note_packet(lane, report.key, message.stamp.received_at);
+  if (row && row->last_seen + resolution > message.stamp.received_at) return;
   if (!row) {
     // Publishers choose the keys, so these rows never displace another.
     if (rows_.count(lane, DeviceRowKind::presence) >= context_.settings.fleet.devices_per_lane ||
@@ -193,8 +204,13 @@ void LanePresence::on_disconnected(const hop::Detach& detach) {
   if (!row || !row->connected || row->connection != detach.connection) return;
   const WallMillis silence =
       detach.reason == keep_alive_expired ? WallMillis{row->keep_alive_s} * 1500 : 0;
-  end_connection(*row, detach.reason == node_stopped ? PresenceRow::node_down : detach.reason,
-                 context_.wall - std::min(silence, context_.wall));
+  if (detach.reason == node_stopped) {  // The node has not reported the last packets.
+    end_connection(*row, PresenceRow::node_down, context_.wall);
+  } else {
+    end_connection(*row, detach.reason,
+                   std::min(find_last_packet(detach.client_id, *row),
+                            context_.wall - std::min(silence, context_.wall)));
+  }
   record(lane, detach.client_id, *row);
 }
 
@@ -268,7 +284,8 @@ void LanePresence::sweep(LaneState& lane) {
     // A clock that was not set has dated it, so its age is unknown. Only max_devices removes it.
     if (rows <= kept && last_seen < year_2010 && context_.wall >= year_2010) continue;
     rows_.put(lane, {DeviceRowKind::presence, device}, {}, unit);
-    for (const DeviceRowKind kind : {DeviceRowKind::lorawan, DeviceRowKind::served}) {
+    for (const DeviceRowKind kind :
+         {DeviceRowKind::lorawan, DeviceRowKind::served, DeviceRowKind::traffic}) {
       if (rows_.latest(lane, {kind, device}) != nullptr) rows_.put(lane, {kind, device}, {}, unit);
     }
     rows -= std::min<std::size_t>(rows, 1);
@@ -285,7 +302,7 @@ std::optional<PresenceRow> LanePresence::describe(LaneState& lane, BytesView dev
     if (!row || !row->connected || row->connection != presence->connection) {
       row = row_of_connection(*presence);
     }
-    row->last_seen = context_.wall;
+    row->last_seen = find_last_packet(device, *row);
     return row;
   }
   if (row && row->connected) mark_lost(lane, *row);

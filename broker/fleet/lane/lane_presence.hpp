@@ -14,6 +14,7 @@
 
 #include "broker/fleet/device/presence_row.hpp"
 #include "broker/fleet/lane/device_protocol.hpp"
+#include "broker/fleet/lane/lane_traffic.hpp"
 #include "broker/session/leader/device_rows.hpp"
 #include "broker/session/leader/presence.hpp"
 
@@ -28,14 +29,15 @@ class LanePresence {
  public:
   LanePresence(LaneContext& context, DeviceRows& rows, const LaneClients& clients,
                LaneStreams& streams, LaneOutboxes& outboxes, Publisher& publisher,
-               const DeviceProtocols& protocols)
+               const DeviceProtocols& protocols, LaneTraffic& traffic)
       : context_(context),
         rows_(rows),
         clients_(clients),
         streams_(streams),
         outboxes_(outboxes),
         publisher_(publisher),
-        protocols_(protocols) {}
+        protocols_(protocols),
+        traffic_(traffic) {}
 
   void on_connected(const Presence& presence);
   // Does nothing unless this connection is the device's last one, and still counts as connected.
@@ -72,6 +74,8 @@ class LanePresence {
   };
 
   std::optional<PresenceRow> latest(const LaneState& lane, BytesView device) const;
+  // Returns the time of the last packet of the row's connection, or a later one if it is unknown.
+  WallMillis find_last_packet(BytesView device, const PresenceRow& row) const;
   // Ends a row that says connected, of a connection that is gone without a Detach.
   void mark_lost(const LaneState& lane, PresenceRow& row) const;
   void record(LaneState& lane, BytesView device, const PresenceRow& row);
@@ -86,6 +90,7 @@ class LanePresence {
   LaneOutboxes& outboxes_;
   Publisher& publisher_;
   const DeviceProtocols& protocols_;
+  LaneTraffic& traffic_;
   LaneLocal<LaneNotes> notes_{context_.leading};
   std::deque<LaneId> attaching_;  // In the order of attach_until.
   std::size_t ticks_ = 0;

@@ -149,6 +149,15 @@ bool LaneLorawan::has_left(const LaneState& lane, const CommandRow& command) con
   return has_downlink(load(lane, command.device), command);
 }
 
+// Such a device has no connection, so it is never offline.
+CommandDelay LaneLorawan::explain_delay(const CommandRow& command) const {
+  const LaneState& lane = context_.led(cluster::lane_of(command.device));
+  if (state_of(command) > CommandState::sent || load(lane, command.device).application.empty())
+    return {};
+  return {state_of(command) == CommandState::queued ? CommandReason::not_transmitted
+                                                    : CommandReason::no_reply};
+}
+
 bool LaneLorawan::offer(LaneState& lane, const CommandRow& command) {
   const BytesView device = command.device;
   LorawanRow row = load(lane, device);

@@ -43,6 +43,7 @@ class LaneLorawan final : public DeviceProtocol {
   bool offer(LaneState& lane, const storage::CommandRow& command) override;
   // Returns true if ChirpStack may have the command. MQTT has no way to take it back.
   bool has_left(const LaneState& lane, const storage::CommandRow& command) const override;
+  CommandDelay explain_delay(const storage::CommandRow& command) const override;
 
  private:
   void on_event(const hop::StreamAppend& append, const ChirpstackTopic& topic);

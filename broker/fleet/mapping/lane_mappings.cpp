@@ -252,26 +252,32 @@ bool LaneMappings::has_left(const LaneState& /*lane*/, const CommandRow& command
          find_mark(command) != nullptr;
 }
 
-Bytes LaneMappings::explain_delay(const CommandRow& command) const {
-  const Mapping* const mapping = mapping_of(command);
+CommandDelay LaneMappings::explain_delay(const CommandRow& command) const {
+  using enum CommandReason;
   if (state_of(command) > CommandState::sent) return {};
-  if (mapping == nullptr)
-    return find_mark(command) != nullptr ? "A mapping has sent it, and was then removed." : "";
+  const Mapping* const mapping = mapping_of(command);
+  if (mapping == nullptr) {
+    if (find_mark(command) == nullptr) return {};
+    return {no_reply, "A mapping has sent it, and was then removed."};
+  }
   const MappingText& text = mapping->text();
   const Bytes subject = "The mapping '" + text.name + "' ";
   if (state_of(command) == CommandState::sent) {
-    return subject + (text.result.empty()
-                          ? "has sent it, and defines no result."
-                          : "has sent it. No message of the device has met its conditions yet.");
+    return {no_reply,
+            subject + (text.result.empty()
+                           ? "has sent it, and defines no result."
+                           : "has sent it. No message of the device has met its conditions yet.")};
   }
+  const bool is_offline = text.via.empty() && clients_.find(command.device) == nullptr;
+  const CommandReason reason = is_offline ? offline : waiting_for_mapping;
   LaneState& lane = context_.led(cluster::lane_of(command.device));
   const auto& devices = devices_[lane.lane()];
   const auto found = devices.find(command.device);
   if (found != devices.end() && !found->second.obstacle.empty())
-    return subject + "is to send it. " + found->second.obstacle;
+    return {reason, subject + "is to send it. " + found->second.obstacle};
   const bool follows_other = find_sent(lane, command.device) != nullptr;
-  return subject +
-         (follows_other ? "waits for the result of an earlier command." : "is to send it.");
+  return {reason, subject + (follows_other ? "waits for the result of an earlier command."
+                                           : "is to send it.")};
 }
 
 // ---- results -----------------------------------------------------------------------------------

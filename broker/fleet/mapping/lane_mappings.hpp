@@ -52,7 +52,7 @@ class LaneMappings final : public DeviceProtocol {
   }
   bool offer(LaneState& lane, const CommandRow& command) override;
   bool has_left(const LaneState& lane, const CommandRow& command) const override;
-  Bytes explain_delay(const CommandRow& command) const override;
+  CommandDelay explain_delay(const CommandRow& command) const override;
 
   void on_tick() override;
   void flush() override;

@@ -34,11 +34,13 @@ void read_campaign_command(JsonFields& fields, CampaignPlan& plan) {
   fields.require(parsed.has_value(), parsed ? "" : "command: " + parsed.error().text);
   fields.require(!parsed || parsed->id.empty(),
                  "the id belongs to the campaign, not to its command");
+  fields.require(!parsed || parsed->if_offline != OfflineChoice::fail,
+                 "a campaign cannot have if_offline fail; give its command a short expires_s");
   fields.require(plan.command.size() <= campaign_command_bytes,
                  "a campaign's command can have at most 8 KiB");
   if (fields.error()) return;
   Json stored = parse_json(plan.command).value_or(Json::object());
-  write_guard_age(stored, *parsed);
+  to_stored_form(stored, *parsed);
   plan.command = dump(stored);
 }
 

@@ -58,7 +58,7 @@ void read_firmware(JsonFields& outer, const Json& object, CampaignRequest& reque
   if (const auto& error = fields.error()) return outer.require(false, "firmware: " + error->text);
   const Json* const given = outer.find("command");
   Json command = given != nullptr ? *given : Json::object();
-  JsonFields limited{dump(command), "name expires_s guard", R"({"expires_s":86400})"};
+  JsonFields limited{dump(command), "name expires_s guard if_offline", R"({"expires_s":86400})"};
   limited.require(limited.text("name").value_or(Bytes{firmware_command}) == firmware_command,
                   "name must be naru-firmware, or be omitted");
   if (const auto& error = limited.error())

@@ -12,6 +12,7 @@
 #include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"
 #include "broker/text/json/exact_json.hpp"
+#include "storage/base/features_6.hpp"
 #include "storage/base/limits.hpp"
 
 namespace naru::broker {
@@ -23,8 +24,8 @@ bool fits_one_level(BytesView text, std::size_t most) {
          text.find_first_of("/+#") == BytesView::npos;
 }
 
-constexpr std::array<std::string_view, 6> command_members = {"name", "payload", "expires_s",
-                                                             "id",   "group",   "guard"};
+constexpr auto command_members = std::to_array<std::string_view>(
+    {"name", "payload", "expires_s", "id", "group", "guard", "if_offline"});
 
 Error invalid(Bytes text) { return {Errc::invalid, std::move(text)}; }
 
@@ -53,6 +54,14 @@ Result<CommandGuard> parse_guard(const Json& guard, std::uint64_t default_age_s)
   return parsed;
 }
 
+Result<OfflineChoice> parse_offline_choice(const Json& word) {
+  for (std::size_t number = 0; number < offline_choice_names.size(); ++number) {
+    if (word.is_string() && word.get_ref<const Bytes&>() == offline_choice_names.at(number))
+      return static_cast<OfflineChoice>(number);
+  }
+  return invalid("if_offline must be notify, wait or fail, or be omitted");
+}
+
 }  // namespace
 
 Bytes new_command_id() { return encode_hex(random_bytes(16)); }
@@ -69,7 +78,13 @@ NewCommand new_command(const CommandRequest& request, const CommandSender& sende
           wall + lifetime,
           now + lifetime,
           request.guard,
-          sender};
+          sender,
+          request.if_offline};
+}
+
+Result<void> check_format(const CommandRequest& request, FormatVersion version) {
+  return request.if_offline ? require_feature(version, feature::undelivered_events)
+                            : Result<void>{};
 }
 
 Result<void> check_device(BytesView device) {
@@ -98,7 +113,7 @@ Result<CommandRequest> parse_command(BytesView body, std::uint64_t default_age_s
   for (const auto& [member, value] : json->items()) {
     if (std::ranges::find(command_members, member) == command_members.end()) {
       return invalid("unknown command field '" + member.substr(0, 80) +
-                     "'; the fields are name, payload, expires_s, id, group and guard");
+                     "'; the fields are name, payload, expires_s, id, group, guard and if_offline");
     }
   }
   CommandRequest command;
@@ -135,10 +150,16 @@ Result<CommandRequest> parse_command(BytesView body, std::uint64_t default_age_s
     if (!parsed) return parsed.error();
     command.guard = std::move(*parsed);
   }
+  if (const auto word = json->find("if_offline"); word != json->end() && !word->is_null()) {
+    const auto choice = parse_offline_choice(*word);
+    if (!choice) return choice.error();
+    command.if_offline = *choice;
+  }
   return command;
 }
 
-void write_guard_age(Json& command, const CommandRequest& parsed) {
+void to_stored_form(Json& command, const CommandRequest& parsed) {
+  if (!parsed.if_offline) command.erase("if_offline");  // It may be null.
   if (!parsed.guard) return;
   Json& guard = command["guard"];
   guard.erase("any_age");
@@ -152,7 +173,8 @@ void add_sender(Json& json, const CommandSender& sender, BytesView id) {
   if (const BytesView chosen = chosen_id(sender, id); !chosen.empty()) json["chosen_id"] = chosen;
 }
 
-Json command_json(const storage::CommandRow& row, const CommandSender& sender) {
+Json command_json(const storage::CommandRow& row, const CommandSender& sender,
+                  CommandReason reason) {
   // Devices choose what their result is; what is no JSON for us is told as text.
   const auto value_of = [](const Bytes& text) {
     if (text.empty()) return Json(nullptr);
@@ -178,6 +200,10 @@ Json command_json(const storage::CommandRow& row, const CommandSender& sender) {
     state["at"] = step.at;
   }
   json["result"] = value_of(row.result);
+  if (reason != CommandReason::none) {
+    json["reason_code"] = name(reason);
+    if (!has_ended(state_of(row))) json["queued_reason"] = sentence(reason);
+  }
   add_sender(json, sender, row.id);
   return json;
 }

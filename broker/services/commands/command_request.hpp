@@ -6,6 +6,7 @@
 #pragma once
 
 #include "broker/net/http/json_text.hpp"
+#include "broker/session/command/command_reason.hpp"
 #include "broker/session/leader/presence.hpp"
 #include "storage/base/format_version.hpp"
 #include "storage/base/result.hpp"
@@ -27,6 +28,7 @@ struct CommandRequest {
   Bytes group;    // The same.
   std::uint64_t expires_s = command_expiry_s_default;
   std::optional<CommandGuard> guard{};
+  std::optional<OfflineChoice> if_offline{};
 };
 
 // A guard that has neither max_age_s nor any_age gets `default_age_s`. Pass 0 for the stored form.
@@ -35,7 +37,7 @@ Result<CommandRequest> parse_command(BytesView body,
 // Rewrites a request into the stored form, which campaigns keep and send to other nodes. That form
 // has no any_age, which release 0.5.0 refuses: a guard without max_age_s accepts any age.
 // REQUIRES: `parsed` is the result of parse_command() for `command`.
-void write_guard_age(Json& command, const CommandRequest& parsed);
+void to_stored_form(Json& command, const CommandRequest& parsed);
 
 inline constexpr const char* commands_are_off =
     "commands are turned off; remove 'commands false' from the configuration and restart";
@@ -49,12 +51,15 @@ NewCommand new_command(const CommandRequest& request, const CommandSender& sende
                        StoreMillis now);
 
 // Fails if the command cannot be stored at this format version.
+Result<void> check_format(const CommandRequest& request, FormatVersion version);
 
 // Both become levels of topics, so neither may hold what has a meaning there.
 Result<void> check_device(BytesView device);
 Result<void> check_command_id(BytesView id);
 
-Json command_json(const storage::CommandRow& row, const CommandSender& sender = {});
+// `reason` is that of CommandDelays::find().
+Json command_json(const storage::CommandRow& row, const CommandSender& sender = {},
+                  CommandReason reason = CommandReason::none);
 // Adds `sender` and `token_id` where they are known, and `chosen_id` where it differs from `id`.
 void add_sender(Json& json, const CommandSender& sender, BytesView id);
 

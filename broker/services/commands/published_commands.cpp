@@ -102,7 +102,7 @@ Result<CommandSubmission> submission_of_publish(const PublishedCommand& publishe
       lifetime_left(published, command->expires_s, body.contains("expires_s"));
   if (lifetime_s == 0) return Error{Errc::busy, "the command has expired on its way to the broker"};
   body["expires_s"] = lifetime_s;
-  write_guard_age(body, *command);  // The device's leader may run release 0.5.0.
+  to_stored_form(body, *command);  // The device's leader may run release 0.5.0.
   if (command->id.empty()) body["id"] = encode_hex(random_bytes(8));
   const Bytes name = "mqtt:" + user;
   RequestCaller caller{{name, encode_hex(sha256(name).substr(0, 8))}, false};

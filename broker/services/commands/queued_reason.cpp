@@ -28,10 +28,7 @@ std::optional<std::vector<storage::FilterRow>> filters_of_device(ShardCore& core
   return connection->subscriptions.filters.rows();
 }
 
-Bytes why_unreachable(ShardCore& core, LaneState& lane, const Bytes& device, BytesView topic) {
-  const auto known = core.fleet().presence().describe(lane, device);
-  if (known && known->protocol == PresenceRow::lorawan)
-    return "ChirpStack has not transmitted it yet.";
+Bytes why_unreachable(ShardCore& core, const Bytes& device, BytesView topic) {
   return "No client with the id '" + device + "' is connected." +
          (core.publisher().has_subscriber(topic)
               ? " Another client subscribes to the topic, but commands go only to the client id of "
@@ -50,8 +47,8 @@ Bytes explain_verdict(const CommandVerdict& decided) {
     case clock:
       return "It is held, because the broker started with a wrong clock and it may have expired. "
              "See naru held.";
-    case pause: return "Its rollout is paused.";
-    case sender: return "This node cannot confirm that its sender may still send it.";
+    case pause: return Bytes{sentence(CommandReason::paused)};
+    case sender: return Bytes{sentence(CommandReason::sender_unconfirmed)};
     case unheard:
       return "The broker cannot store the device's reports, so an MQTT 3 reply would wait behind "
              "them. See naru status.";
@@ -98,10 +95,10 @@ QueuedReason find_queued_reason(ShardCore& core, const CommandRow& command) {
       core.lanes().commands().decide(lane, command, CommandPurpose::preview);
   if (waits_for(decided, {verdict::Wait::Reason::restore, verdict::Wait::Reason::clock}))
     return {explain_verdict(decided)};
-  for (const CommandDelivery* const protocol : core.lanes().context().deliveries) {
-    const Bytes delay = protocol->explain_delay(command);
+  if (const CommandDelay delay = core.lanes().commands().delays().ask_protocols(command);
+      delay.reason != CommandReason::none) {
     const Bytes obstacle = explain_verdict(decided);
-    if (!delay.empty()) return {obstacle.empty() ? delay : obstacle};
+    return {obstacle.empty() ? delay.text : obstacle};
   }
   if (const BytesView fault = core.lanes().commands().reply_fault(command); !fault.empty())
     return {"The device's reply could not be read: " + Bytes{fault} + "."};
@@ -115,8 +112,8 @@ QueuedReason find_queued_reason(ShardCore& core, const CommandRow& command) {
   const auto filters = filters_of_device(core, lane, device);
   const bool may_be_job = settings.fleet.aws_iot && !command.name.starts_with(command_only_prefix);
   QueuedReason reason;
-  const auto add = [&reason](const Bytes& sentence) {
-    if (!sentence.empty()) reason.text.append(reason.text.empty() ? "" : " ").append(sentence);
+  const auto add = [&reason](const Bytes& text) {
+    if (!text.empty()) reason.text.append(reason.text.empty() ? "" : " ").append(text);
   };
   const bool is_subscribed =
       (presence != nullptr && presence->takes_commands) || command.session != 0;
@@ -126,7 +123,7 @@ QueuedReason find_queued_reason(ShardCore& core, const CommandRow& command) {
     return reason;
   }
   if (presence == nullptr && attachment == nullptr)
-    add(filters ? "The device is offline." : why_unreachable(core, lane, device, topic));
+    add(filters ? Bytes{sentence(CommandReason::offline)} : why_unreachable(core, device, topic));
   if (filters && attachment == nullptr) {
     add(may_be_job ? find_mistaken_filter(settings, *filters, device)
                    : find_command_obstacle(settings, *filters, device, {device, command.id}));

@@ -1,6 +1,6 @@
 // broker/services/commands/queued_reason.hpp
 //
-// Explains why a command is still queued, for the field `queued_reason`.
+// Explains why a command waits, for the field `queued_reason`. CommandDelays has its code.
 #pragma once
 
 #include "broker/calls/control.hpp"
@@ -9,7 +9,7 @@
 namespace naru::broker {
 
 struct QueuedReason {
-  Bytes text;  // Empty if the command is not queued, or nothing is known to delay it.
+  Bytes text;  // Empty if nothing more is known than the sentence of the command's code.
   // Set if the device is connected, and its connection may know more than its lane.
   Bytes topic_to_explain{};
 };

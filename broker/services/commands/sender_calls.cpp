@@ -39,7 +39,7 @@ std::map<Bytes, CommandRow> find_sent(const LaneState& lane, const SentQuery& qu
 }
 
 LaneVisitor<SentOfLanes> sent_lister(SentQuery query) {
-  return [query = std::move(query)](ShardCore& /*core*/, LaneState& lane, SentOfLanes& answer) {
+  return [query = std::move(query)](ShardCore& core, LaneState& lane, SentOfLanes& answer) {
     PageBudget budget;
     for (const auto& [name, row] : find_sent(lane, query)) {
       if (answer.commands.size() == query.limit || budget.is_spent()) {
@@ -47,7 +47,8 @@ LaneVisitor<SentOfLanes> sent_lister(SentQuery query) {
         return;
       }
       // As text, because a payload can already have the greatest depth of JSON.
-      Bytes text = dump(command_json(row, CommandSenders::find(lane, row)));
+      Bytes text = dump(command_json(row, CommandSenders::find(lane, row),
+                                     core.lanes().commands().delays().find(lane, row)));
       budget.add_entry(text.size());
       answer.commands.emplace_back(name, std::move(text));
     }

@@ -8,15 +8,22 @@
 #include "broker/fleet/device/state_condition.hpp"
 #include "broker/net/http/json_text.hpp"
 #include "broker/services/commands/queued_reason.hpp"
+#include "broker/session/command/command_reason.hpp"
 #include "broker/session/command/command_sender.hpp"
 #include "broker/session/command/ledger.hpp"
 
 namespace naru::broker {
 
+class LaneState;
+
 struct ListedCommand : CommandRow {
   std::optional<CommandGuard> guard;
   CommandSender sender;
+  CommandReason code = CommandReason::none;
 };
+
+// Runs on the shard that leads the lane.
+ListedCommand list_command(ShardCore& core, LaneState& lane, const CommandRow& row);
 
 struct GuardedCommand : ListedCommand {
   QueuedReason reason;

@@ -144,6 +144,8 @@ awaitable<SubmittedCommand> SubmitCommand::serve(Call call, Request request) {
     co_return std::unexpected{refuse(checked.error())};
   const auto wanted = parse_command(request.command);
   if (!wanted) co_return std::unexpected{refuse(wanted.error())};
+  if (const auto fits = check_format(*wanted, control->format().version); !fits)
+    co_return std::unexpected{refuse(fits.error())};
   const CommandSender& sender = request.caller.sender;
   const Result<Bytes> id =
       wanted->id.empty() ? Result<Bytes>{new_command_id()} : own_id(sender, wanted->id);

@@ -39,6 +39,40 @@ CommandEnding ending_of(const CommandRow& row) {
   return {Kind::plain};
 }
 
+CommandReason stored_reason(const CommandRow& row) {
+  BytesView text = row.result;
+  if (!take_prefix(text, R"({"reason":")") || !text.ends_with("\"}")) return CommandReason::none;
+  text.remove_suffix(2);
+  for (std::size_t number = 0; number < command_reason_count; ++number) {
+    const auto reason = static_cast<CommandReason>(number);
+    if (text == sentence(reason)) return reason;
+  }
+  return CommandReason::none;
+}
+
+CommandReason ending_reason(const CommandRow& row) {
+  using enum CommandReason;
+  const CommandEnding ending = ending_of(row);
+  if (ending.kind == CommandEnding::Kind::open) return none;
+  if (ending.kind == CommandEnding::Kind::late_result) return already_sent;
+  if (ending.is_by_guard()) return guard_failed;
+  const CommandState state = state_of(row);
+  // A state that the device reports always follows the step `delivered`.
+  const bool is_delivered = has_step(row, CommandState::delivered);
+  if (state == CommandState::succeeded || (device_may_report(state) && is_delivered)) return none;
+  if (state == CommandState::superseded) return newer_command;
+  if (const CommandReason stored = stored_reason(row); stored != none) return stored;
+  if (state == CommandState::cancelled) return requested;
+  if (state != CommandState::expired) return undeliverable;
+  return is_delivered || has_step(row, CommandState::sent) ? no_reply : none;
+}
+
+Bytes reason_result(BytesView text) {
+  JsonObjectWriter result;
+  result.text("reason", text);
+  return result.finish();
+}
+
 bool has_step(const CommandRow& row, CommandState state) {
   return std::ranges::count(row.steps, state, &storage::CommandStep::state) != 0;
 }
@@ -64,7 +98,7 @@ bool is_guard_reason(BytesView json) {
 Bytes late_result(WallMillis reported_at, CommandState state, BytesView result) {
   JsonObjectWriter outcome;
   outcome.number("reported_at", reported_at);
-  outcome.text("reason", "the device already had the command");
+  outcome.text("reason", sentence(CommandReason::already_sent));
   outcome.text("state", name(state));
   if (!result.empty()) outcome.raw("result", result);
   return outcome.finish();

@@ -6,6 +6,7 @@
 // No IO. Any thread. The texts are a stored format.
 #pragma once
 
+#include "broker/session/command/command_reason.hpp"
 #include "broker/session/command/ledger.hpp"
 
 namespace naru::broker {
@@ -29,6 +30,12 @@ struct CommandEnding {
 };
 
 CommandEnding ending_of(const CommandRow& row);
+// Returns `none` for an open command, and for one whose final state its device has reported.
+CommandReason ending_reason(const CommandRow& row);
+// Returns the reason whose sentence is the whole result, or `none`.
+CommandReason stored_reason(const CommandRow& row);
+// Returns the result of a command that the broker ends.
+Bytes reason_result(BytesView text);
 bool was_withdrawn(const CommandRow& row);
 // Returns true if the command is in this state, or has been.
 bool has_step(const CommandRow& row, CommandState state);

@@ -7,8 +7,19 @@
 #include "storage/base/byte_writer.hpp"
 
 namespace naru::broker {
+namespace {
 
-Bytes command_event(const CommandRow& row, const CommandSender& sender) {
+void add_event_reason(JsonObjectWriter& event, const CommandRow& row, CommandReason delay) {
+  const CommandReason reason = delay != CommandReason::none ? delay : ending_reason(row);
+  if (reason != CommandReason::none) event.text("reason_code", name(reason));
+  if (delay == CommandReason::none) return;
+  event.text("queued_reason", sentence(delay));
+  event.raw("undelivered", "true");
+}
+
+}  // namespace
+
+Bytes command_event(const CommandRow& row, const CommandSender& sender, CommandReason delay) {
   JsonObjectWriter event;
   event.text("device", row.device);
   event.text("id", row.id);
@@ -18,7 +29,8 @@ Bytes command_event(const CommandRow& row, const CommandSender& sender) {
   event.number("at", row.steps.back().at);
   event.number("version", row.steps.size());
   event.raw("result", row.result);
-  if (row.steps.size() == 1) {
+  add_event_reason(event, row, delay);
+  if (row.steps.size() == 1 || delay != CommandReason::none) {
     event.raw("payload", row.payload);
     event.number("expires_at", row.expires_wall);
     if (!sender.name.empty()) event.text("sender", sender.name);
@@ -28,7 +40,7 @@ Bytes command_event(const CommandRow& row, const CommandSender& sender) {
   return event.finish();
 }
 
-Bytes sender_event(const CommandRow& row, const CommandSender& sender) {
+Bytes sender_event(const CommandRow& row, const CommandSender& sender, CommandReason delay) {
   JsonObjectWriter event;
   event.text("device", row.device);
   event.text("id", chosen_id(sender, row.id));
@@ -37,6 +49,8 @@ Bytes sender_event(const CommandRow& row, const CommandSender& sender) {
   event.number("at", row.steps.back().at);
   event.number("version", row.steps.size());
   event.raw("result", result_for_clients(row));
+  add_event_reason(event, row, delay);
+  if (delay != CommandReason::none) event.number("expires_at", row.expires_wall);
   return event.finish();
 }
 

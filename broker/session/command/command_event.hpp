@@ -5,16 +5,19 @@
 // A pure function. Any thread.
 #pragma once
 
+#include "broker/session/command/command_reason.hpp"
 #include "broker/session/command/command_sender.hpp"
 #include "storage/tables/records.hpp"
 
 namespace naru::broker {
 
 // Returns the JSON event for the row's last step. Only the first one has the command's payload
-// and the sender's name.
-Bytes command_event(const storage::CommandRow& row, const CommandSender& sender);
+// and the sender's name. `delay` is set if that step reports that the command is not arriving.
+Bytes command_event(const storage::CommandRow& row, const CommandSender& sender,
+                    CommandReason delay = CommandReason::none);
 // Returns the same step for the MQTT client that has sent the command, with the id that it chose.
-Bytes sender_event(const storage::CommandRow& row, const CommandSender& sender);
+Bytes sender_event(const storage::CommandRow& row, const CommandSender& sender,
+                   CommandReason delay = CommandReason::none);
 // Returns the properties of a message on the client's Response Topic.
 Bytes response_properties(const MqttSender& sender);
 

@@ -64,8 +64,9 @@ enum class PlantedFault : std::uint8_t {
 
   hide_missed,  // A node that was unreachable gets no report of what its clean sessions missed.
   // Of firmware and rollouts.
-  install_unchecked,  // A device may install without a further check of the gate.
-  skip_stages,        // A device counts as healthy as soon as it has a rollout's command.
+  install_unchecked,   // A device may install without a further check of the gate.
+  skip_stages,         // A device counts as healthy as soon as it has a rollout's command.
+  repeat_undelivered,  // A command that is not arriving is reported again and again.
   // Of PeerCore and its parts.
   forget_lost_lanes,  // What the lanes of a lost node want is forgotten with it.
   reorder_news,       // News of routes reach other nodes in another order.

@@ -72,6 +72,7 @@ struct HandOver {
   ConnectionId connection = 0;
   std::uint16_t shard = 0;
   Peer peer;
+  WireBytes bytes{};  // Of its handshakes and its CONNECT.
 };
 // A request of the API that waited for a commit.
 struct Answered {

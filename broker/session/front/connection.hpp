@@ -44,11 +44,14 @@ struct Connection {
   SessionNumber session = 0;  // 0: a clean session.
   Bytes output;               // For the socket; sent once per event loop iteration.
   ReadState reading;
-  [[no_unique_address]] AccessState access;  // Its padding holds the next four members.
+  TrafficState traffic;
+  [[no_unique_address]] AccessState access;  // Its padding holds the next six members.
   State state = State::awaiting_connect;
   mqtt::Version version = mqtt::Version::v3_1_1;
   bool dirty : 1 = false;                      // Listed in ShardOutput::dirty.
   bool is_traced : 1 = false;                  // Set while Tracer follows the connection.
+  bool awaits_report : 1 = false;              // Set while TrafficMeter lists the connection.
+  bool is_counted : 1 = false;                 // Set by TrafficMeter's first report.
   [[no_unique_address]] TopicAliases aliases;  // Its padding holds the next member.
   std::uint32_t packet_size_max = 0;           // The client's Maximum Packet Size; 0: none.
   OutboundState outbound;

@@ -26,6 +26,7 @@
 #include "broker/session/front/unanswered_requests.hpp"
 #include "broker/session/front/waiting_messages.hpp"
 #include "broker/session/front/written_deliveries.hpp"
+#include "broker/session/hop/hops_of_traffic.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/lazy_map.hpp"
 
@@ -76,6 +77,12 @@ struct ReadState {
   Instant last_received;                  // The keep-alive counts from here.
   Instant held_until = Instant::never();  // When a held or suspended connection ends.
   std::unique_ptr<InputRate> rate;        // Null: no rate limit applies.
+};
+
+// Belongs to TrafficMeter.
+struct TrafficState {
+  WallMillis last_packet = 0;  // 0 until bytes have arrived.
+  WireBytes bytes;             // Not reported yet.
 };
 
 // Belongs to Authorizer.

@@ -86,6 +86,7 @@ void Disconnector::detach(Connection& c, bool publish_will, ReasonCode reason,
                           std::optional<std::uint32_t> expiry_s) {
   if (!c.is_accepted()) return;
   ++context_.counters.disconnects;
+  context_.traffic.report(c);
   if (context_.connections.is_companion(c)) return;
   hop::Detach detach{c.id, c.client_id, publish_will, static_cast<std::uint8_t>(reason), expiry_s};
   const bool changes_session = (c.handshake.has_will && !publish_will) || expiry_s;

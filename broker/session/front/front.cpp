@@ -203,6 +203,7 @@ void Front::on_time(Instant now, StoreMillis store_now, WallMillis wall) {
   read_gate_.on_time();
   device_access().on_time();
   handshake_.on_time();
+  context_.traffic.report_due(now);
   while (const auto id = timers_.take_due()) {
     if (Connection* const c = context_.connections.find(*id)) on_deadline(*c);
   }
@@ -230,7 +231,8 @@ void Front::on_deadline(Connection& c) {
 }
 
 Instant Front::next_deadline() const {
-  return std::min({timers_.next(), read_gate_.next_deadline(), context_.denials.next()});
+  return std::min({timers_.next(), read_gate_.next_deadline(), context_.denials.next(),
+                   context_.traffic.next_deadline()});
 }
 
 bool Front::resume_paused(Pressure pressure) {

@@ -32,6 +32,11 @@ class Front {
   void opened(ConnectionId id, Peer peer);
   // Replaces the peer with what TLS or a PROXY header revealed, before the first packet.
   void introduce(ConnectionId id, Peer peer);
+  // Call for all bytes that pass the socket, before receive() gets their content.
+  void count(ConnectionId id, WireBytes bytes) {
+    if (Connection* const c = context_.connections.find(id))
+      context_.traffic.count(*c, bytes, context_.now, context_.wall);
+  }
   // Processes whole packets and returns the number of bytes consumed. The caller offers the rest
   // again when more has arrived, or when the connection is in ShardOutput::resumed.
   std::size_t receive(ConnectionId id, BytesView bytes);

@@ -12,6 +12,7 @@
 #include "broker/session/front/denials.hpp"
 #include "broker/session/front/recent_refusals.hpp"
 #include "broker/session/front/tracer.hpp"
+#include "broker/session/front/traffic_meter.hpp"
 #include "storage/base/rng.hpp"
 
 namespace naru::broker {
@@ -70,6 +71,7 @@ struct FrontContext {
   Denials denials;
   RecentRefusals refusals;
   Tracer tracer{output.traces, connections};
+  TrafficMeter traffic{settings, output, connections};
   std::vector<ProvisioningRequest> provisioning;  // Until the end of this event loop iteration.
   Rng rng;
   Instant now;

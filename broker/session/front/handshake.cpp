@@ -180,7 +180,7 @@ bool Handshake::hand_over(Connection& c, BytesView client_id) {
   const std::uint16_t shard = shard_of_client(context_.settings, client_id);
   if (shard == context_.settings.shard) return false;
   const ConnectionId id = c.id;
-  context_.output.hand_overs.push_back({id, shard, std::move(c.peer)});
+  context_.output.hand_overs.push_back({id, shard, std::move(c.peer), c.traffic.bytes});
   timers_.cancel(id);
   context_.connections.erase(id);
   return true;

@@ -29,6 +29,7 @@ void LeaderChange::apply() {
       c.reading.unblock(ReadBlock::packet_order);
     }
     if (!c.is_accepted()) continue;
+    if (has_new_leader(c.lane)) context_.traffic.plan_report(c, context_.now);
     if (context_.connections.is_companion(c)) {
       announce_devices(c);
       continue;

@@ -17,6 +17,8 @@ std::size_t bytes_of(const Hop& hop) {
     }
     if constexpr (requires { kind.deliveries; }) bytes += kind.deliveries.size() * sizeof(Delivery);
     if constexpr (requires { kind.packed; }) bytes += kind.packed.size();
+    if constexpr (requires { kind.clients; })
+      bytes += kind.clients.size() * sizeof(hop::Traffic::Client);
     return bytes;
   };
   return sizeof hop + std::visit(behind, static_cast<const HopKinds&>(hop));

@@ -8,7 +8,7 @@
 //
 //   front -> lane: Attach Present Detach Subscribe Unsubscribe PublishTo QueueAck Receive Release
 //                  StreamAppend RetainedPut RetainedQuery CommandOffer CommandAcked CommandReply
-//                  PublishLater FiltersQuery ReplyPath
+//                  PublishLater FiltersQuery ReplyPath Traffic
 //   lane -> front: Attached Evict Subscribed Unsubscribed QueueDeliver QueueRelease Received
 //                  Completed Committed Refused RetainedFound RetainedRest FencePassed
 //                  CommandDeliver FiltersFound PublishLive
@@ -33,6 +33,7 @@
 #include "broker/session/hop/hops_of_nodes.hpp"
 #include "broker/session/hop/hops_of_retained.hpp"
 #include "broker/session/hop/hops_of_rights.hpp"
+#include "broker/session/hop/hops_of_traffic.hpp"
 #include "broker/session/hop/hops_to_front.hpp"
 #include "broker/session/hop/hops_to_lane.hpp"
 
@@ -54,7 +55,7 @@ using HopKinds = std::variant<
     hop::ReleasePending, hop::DetachAgain, hop::GatewayAttach, hop::GatewayDetach,
     hop::GatewayDropped, hop::CommandRequest, hop::CommandCopy, hop::UnreadableReply,
     hop::RecipientQuery, hop::RecipientCheck, hop::RecipientAnswer, hop::MappedCommand,
-    hop::RecipientReady, hop::ProgramQuery, hop::ProgramAnswer, hop::ReplyPath>;
+    hop::RecipientReady, hop::ProgramQuery, hop::ProgramAnswer, hop::ReplyPath, hop::Traffic>;
 
 // One of them: a std::variant whose copying, moving and ending is compiled in hop.cpp alone. In
 // each file that holds hops the compiler took three seconds for it.

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "broker/rules/measurement_times.hpp"
+#include "broker/session/command/command_reason.hpp"
 #include "broker/session/leader/presence.hpp"
 #include "broker/session/state/lane_state.hpp"
 
@@ -23,6 +24,8 @@ class DeviceEvents {
   virtual void on_tick() {}
   // Submits the changes that were gathered in this event loop iteration.
   virtual void flush() {}
+  // The node stops. What is submitted now is still committed.
+  virtual void on_stopping() {}
 
   // Called before LaneClients lists the new connection.
   virtual void on_connected(const Presence& /*presence*/) {}
@@ -70,8 +73,9 @@ class CommandDelivery {
   virtual bool is_unacknowledged(const CommandRow& /*command*/) const { return false; }
   // Returns true if the device reports progress in the state `accepted` too.
   virtual bool progresses_while_accepted(const CommandRow& /*command*/) const { return false; }
-  // Returns why an open command that this protocol claims has no result yet, or an empty string.
-  virtual Bytes explain_delay(const CommandRow& /*command*/) const { return {}; }
+  // Returns why an open command that this protocol carries has no result yet. Without a reason, the
+  // device's own connection decides.
+  virtual CommandDelay explain_delay(const CommandRow& /*command*/) const { return {}; }
   // Returns true if the command can no longer be withdrawn.
   virtual bool has_left(const LaneState& /*lane*/, const CommandRow& /*command*/) const {
     return false;

@@ -17,7 +17,6 @@
 #include "broker/session/topics/aws_topics.hpp"
 #include "broker/session/topics/device_topics.hpp"
 #include "broker/text/json/exact_json.hpp"
-#include "broker/text/json/json_object_writer.hpp"
 #include "cluster/lanes/lane_id.hpp"
 #include "storage/base/byte_writer.hpp"
 
@@ -79,7 +78,8 @@ LaneCommands::LaneCommands(LaneContext& context, LaneParts& parts, Publisher& pu
       results_(context, parts.rows),
       senders_(context, parts.rows, publisher),
       reports_(context, parts.outboxes, publisher),
-      unheard_(context, parts) {}
+      unheard_(context, parts),
+      delays_(context, parts) {}
 
 Bytes LaneCommands::body_of(const CommandRow& row) const {
   nlohmann::ordered_json body;
@@ -246,14 +246,23 @@ bool LaneCommands::submit(const NewCommand& command, std::uint64_t request) {
     row.created_at = std::max(row.created_at, pending.row.created_at + 1);
   row.expires_wall = command.expires_wall;
   row.expires_at = command.expires_at;
+  const CommandDelays::Start start = delays_.start_of(row, command.if_offline);
+  const bool fails = start == CommandDelays::Start::fails;
   const bool waits = command.guard && command.guard->waits;
-  MessageRef message = waits ? nullptr : reserve_in_session(lane, row);
+  MessageRef message = waits || fails ? nullptr : reserve_in_session(lane, row);
   UnitDraft unit{context_.units};
-  supersede(lane, row, unit);
+  if (!fails) supersede(lane, row, unit);
   add_step(lane, row, CommandState::queued, unit, &command.sender);
+  if (fails) {
+    row.result = reason_result(sentence(CommandReason::offline));
+    add_step(lane, row, CommandState::rejected, unit, &command.sender);
+  } else if (start == CommandDelays::Start::is_reported) {
+    add_step(lane, row, CommandState::queued, unit, &command.sender, CommandReason::offline);
+  }
   // These precede the command, which can be delivered as soon as it is applied.
   senders_.put(lane, row, command.sender, unit);
   if (command.guard) guards_.put(lane, row, *command.guard, unit);
+  if (command.if_offline) delays_.put_choice(lane, row, *command.if_offline, unit);
   put(lane, std::move(row), unit, std::move(message));
   unit.request(request);
   unit.submit(true);
@@ -285,32 +294,37 @@ bool LaneCommands::report_again(const NewCommand& command, std::uint64_t request
 }
 
 void LaneCommands::add_step(LaneState& lane, CommandRow& row, CommandState state, UnitDraft& unit,
-                            const CommandSender* new_sender) {
+                            const CommandSender* new_sender, CommandReason delay) {
   if (row.steps.size() >= progress_steps_max && state == state_of(row)) row.steps.pop_back();
   row.steps.push_back({state, context_.wall});
   const CommandSender sender = new_sender != nullptr ? *new_sender : senders_.latest(lane, row);
-  reports_.add(lane, row, sender, unit);
+  reports_.add(lane, row, sender, unit, delay);
   const Bytes& stream = context_.settings.fleet.command_stream;
   if (stream.empty()) return;
-  const MessageRef event = make_device_event(
-      publisher_, row.device, event_topic("commands", row.device), command_event(row, sender),
-      {0, 0, context_.wall}, results_.event_properties(lane, row));
+  const MessageRef event =
+      make_device_event(publisher_, row.device, event_topic("commands", row.device),
+                        command_event(row, sender, delay), {0, 0, context_.wall},
+                        results_.event_properties(lane, row));
   parts_.streams.append_event(lane, stream, event, unit);
+}
+
+CommandFacts LaneCommands::facts_of(LaneState& lane, const CommandRow& row) const {
+  const bool ignores_hold = context_.settings.planted == PlantedFault::ignore_hold;
+  return {context_.store_now,
+          ignores_hold ? CommandHold::none : holds_.reason(lane, row),
+          senders_.is_confirmed(lane, row),
+          LaneGuards::find(lane, row),
+          [this, &lane, &row](const CommandGuard& guard) {
+            return guards_.check(lane, row.device, guard);
+          },
+          unheard_.contains(row.device)};
 }
 
 CommandVerdict LaneCommands::decide(LaneState& lane, const CommandRow& row,
                                     CommandPurpose purpose) const {
   const CommandRow* const now = latest(lane, row.device, row.id);
   if (now == nullptr) return verdict::Wait{verdict::Wait::Reason::ended};
-  const bool ignores_hold = context_.settings.planted == PlantedFault::ignore_hold;
-  const CommandFacts facts{
-      context_.store_now,
-      ignores_hold ? CommandHold::none : holds_.reason(lane, row),
-      senders_.is_confirmed(lane, row),
-      LaneGuards::find(lane, row),
-      [&](const CommandGuard& guard) { return guards_.check(lane, row.device, guard); },
-      unheard_.contains(row.device)};
-  return broker::decide(*now, facts, purpose);
+  return broker::decide(*now, facts_of(lane, row), purpose);
 }
 
 // An expiry needs nothing here, because the command's timer is due and records it.
@@ -340,6 +354,7 @@ void LaneCommands::on_state(LaneState& lane, BytesView device) {
 
 void LaneCommands::release(LaneState& lane, const CommandRow& row) {
   if (!is_ready(pass_gate(lane, row, CommandPurpose::preview))) return;
+  delays_.watch(lane, row);
   queue(lane, row);
   offer_to_device(lane, row, CommandState::sent);
   context_.notify(&DeviceEvents::on_command_released, lane, row.device);
@@ -352,8 +367,8 @@ void LaneCommands::follow_senders() {
       release(*lane, *row);
     } else if (right == Right::revoked) {
       stop(*lane, *row, CommandState::cancelled,
-           CommandSenders::find(*lane, *row).mqtt ? "the sender's grant was removed"
-                                                  : "the sender's token was revoked");
+           sentence(CommandSenders::find(*lane, *row).mqtt ? CommandReason::grant_removed
+                                                           : CommandReason::token_revoked));
     } else {
       step(*lane, row->device, row->id, CommandState::expired, true);
     }
@@ -400,9 +415,7 @@ void LaneCommands::stop(LaneState& lane, const CommandRow& row, CommandState sta
                         BytesView reason, const CommandGuard* failed_guard) {
   CommandRow ended = *latest(lane, row.device, row.id);
   if (has_ended(state_of(ended))) return;
-  JsonObjectWriter result;
-  result.text("reason", reason);
-  ended.result = result.finish();
+  ended.result = reason_result(reason);
   UnitDraft unit{context_.units};
   if (failed_guard != nullptr) results_.note_rejection(lane, ended, *failed_guard, unit);
   add_step(lane, ended, state, unit);
@@ -464,6 +477,7 @@ void LaneCommands::follow(LaneState& lane, const CommandRow& row) {
   const Bytes name = name_in(row.device, row.id);
   holds_.note(lane, row);
   senders_.note(lane, row);
+  delays_.watch(lane, row);
   Session* const session = session_of(lane, row);
   if (has_ended(state_of(row))) {
     guards_.release(row);
@@ -497,6 +511,7 @@ void LaneCommands::follow_open(LaneState& lane, BytesView device) {
 
 // Reviewing one command can send the others of its device, so all are held first.
 void LaneCommands::restart(LaneState& lane) {
+  delays_.begin(lane.lane());
   lane.ledger().each_open([&](const CommandRow& row) { holds_.inherit(lane, row); });
   lane.ledger().each_open([&](const CommandRow& row) { review(lane, row); });
   lane.ledger().each_ended({}, [&](const CommandRow& row) { return follow(lane, row), true; });
@@ -654,7 +669,10 @@ bool LaneCommands::append_step(LaneState& lane, BytesView device, BytesView id, 
   if (device_may_report(state) && state_of(row) < CommandState::delivered) {
     add_step(lane, row, CommandState::delivered, unit);
   }
-  if (!result.empty() || was_stopped_by_guard(*now)) row.result = Bytes{result};
+  const bool has_reason = has_ended(state_of(*now)) && stored_reason(*now) != CommandReason::none;
+  if (!result.empty() || was_stopped_by_guard(*now) || has_reason) row.result = Bytes{result};
+  if (state == CommandState::expired && row.result.empty())
+    row.result = reason_result(sentence(delays_.find_at_expiry(lane, row)));
   add_step(lane, row, state, unit);
   put(lane, std::move(row), unit, nullptr);
   return true;
@@ -672,6 +690,18 @@ void LaneCommands::due(LaneState& lane, BytesView name) {
   if (row == nullptr) return;
   if (has_ended(state_of(*row)) || due_at(*row) > context_.store_now) return follow(lane, *row);
   step(lane, row->device, row->id, CommandState::expired, true);
+}
+
+void LaneCommands::report_undelivered(LaneState& lane, BytesView name) {
+  const CommandRow* const stored = find_by_name(lane, name);
+  const CommandReason delay =
+      stored != nullptr ? delays_.on_due(lane, *stored) : CommandReason::none;
+  if (delay == CommandReason::none) return;
+  CommandRow row = *latest(lane, stored->device, stored->id);
+  UnitDraft unit{context_.units};
+  add_step(lane, row, state_of(row), unit, nullptr, delay);
+  put_unannounced(lane, std::move(row), unit);
+  unit.submit(true);
 }
 
 // It reads all ended commands of the device. With many of them it therefore waits longer, and
@@ -709,6 +739,7 @@ void LaneCommands::erase(LaneState& lane, const CommandRow& row, UnitDraft& unit
   senders_.erase(lane, row, unit);
   holds_.erase_mark(lane, row, unit);
   holds_.erase_pause(lane, row, unit);
+  delays_.erase_choice(lane, row, unit);
 }
 
 // erase_at() counts from the expiry in store time, which means nothing else to an ended command.

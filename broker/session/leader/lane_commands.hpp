@@ -12,6 +12,7 @@
 #include <map>
 #include <vector>
 
+#include "broker/session/leader/command_delays.hpp"
 #include "broker/session/leader/command_holds.hpp"
 #include "broker/session/leader/command_quota.hpp"
 #include "broker/session/leader/command_results.hpp"
@@ -35,6 +36,7 @@ class LaneCommands {
   LaneCommands(LaneContext& context, LaneParts& parts, Publisher& publisher);
 
   LaneGuards& guards() { return guards_; }
+  CommandDelays& delays() { return delays_; }
   CommandHolds& holds() { return holds_; }
   const CommandResults& results() const { return results_; }
   CommandSenders& senders() { return senders_; }
@@ -80,6 +82,8 @@ class LaneCommands {
             bool urgent);
   // Expires an open command or offers it again.
   void due(LaneState& lane, BytesView name);
+  // Adds the step that CommandDelays asks for.
+  void report_undelivered(LaneState& lane, BytesView name);
   // Erases the device's ended commands whose retention is over.
   void erase_ended(LaneState& lane, BytesView device);
   void committed(LaneState& lane, const storage::CommandRow& row);
@@ -93,6 +97,8 @@ class LaneCommands {
   void restart(LaneState& lane);  // For those that the last run or leader has left.
   // Ends the holds that trust_clock() has skipped while the lane was closed.
   void reopen(LaneState& lane);
+  // The result borrows both arguments.
+  CommandFacts facts_of(LaneState& lane, const storage::CommandRow& row) const;
   // Returns the gate's verdict on the command as it will be when its records are committed.
   CommandVerdict decide(LaneState& lane, const storage::CommandRow& row,
                         CommandPurpose purpose) const;
@@ -144,8 +150,10 @@ class LaneCommands {
   // Keeps the order of each device's commands.
   void resume_where(LaneState& lane, const std::function<bool(const CommandRow&)>& is_due);
   // Adds the step to the row, and its event to the unit. `new_sender` is set for a new command.
+  // For `delay`, see command_event().
   void add_step(LaneState& lane, storage::CommandRow& row, storage::CommandState state,
-                UnitDraft& unit, const CommandSender* new_sender = nullptr);
+                UnitDraft& unit, const CommandSender* new_sender = nullptr,
+                CommandReason delay = CommandReason::none);
   // Ends the commands of limited tokens that have ended, and delivers those that were deferred.
   void follow_senders();
   void release_heard();
@@ -180,6 +188,7 @@ class LaneCommands {
   CommandSenders senders_;
   SenderReports reports_;
   UnheardDevices unheard_;
+  CommandDelays delays_;
   // With a record on its way, as they will be: by device, zero, id.
   LaneLocal<std::map<Bytes, LatestCommand, std::less<>>> latest_{context_.leading};
   LaneLocal<std::map<Bytes, Bytes>> reply_faults_{context_.leading};  // By the same name.

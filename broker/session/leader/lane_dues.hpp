@@ -4,8 +4,8 @@
 // that expire, wills, commands that nobody answered, messages to be published once more.
 //
 // Sans-IO: store time goes in. Lives on one shard. Owned by LaneContext, by value.
-// Bounded by: one for each session, will, open command and outbox that waits, and one for each
-// device that has ended commands.
+// Bounded by: one for each session, will and outbox that waits, two for each open command, and one
+// for each device that has ended commands.
 #pragma once
 
 #include <algorithm>
@@ -22,6 +22,7 @@ enum class DueKind : char {
   expiry = 'e',
   will = 'w',
   command = 'c',
+  undelivered = 'u',
   ended_commands = 'f',
   outbox = 'o',
   pace = 'p'

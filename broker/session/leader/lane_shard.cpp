@@ -337,6 +337,7 @@ void LaneShard::due(const Due& due) {
     case DueKind::expiry:
     case DueKind::will: return parts_->clients.due(due.kind, lane, due.name);
     case DueKind::command: return parts_->commands.due(lane, due.name);
+    case DueKind::undelivered: return parts_->commands.report_undelivered(lane, due.name);
     case DueKind::ended_commands: return parts_->commands.erase_ended(lane, due.name);
     case DueKind::outbox: return parts_->outboxes.due(due.lane, due.name);
     case DueKind::pace: return parts_->streams.paces().due(lane, due.name);

@@ -69,7 +69,10 @@ void LaneShard::on_outbox_published(LaneId lane, std::uint64_t id, bool failed) 
   parts_->outboxes.on_published(lane, id, failed);
 }
 void LaneShard::mark_streams() { parts_->streams.mark_all(); }
-void LaneShard::save_sent() { parts_->queues.stop_sending(); }
+void LaneShard::save_sent() {
+  context_.notify(&DeviceEvents::on_stopping);
+  parts_->queues.stop_sending();
+}
 void LaneShard::load_retained(BytesView topic, std::uint64_t version, storage::MessageRef message) {
   parts_->retained.load(topic, version, std::move(message));
 }

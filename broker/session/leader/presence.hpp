@@ -11,6 +11,7 @@
 
 #include "broker/session/command/command_guard.hpp"
 #include "broker/session/command/command_sender.hpp"
+#include "broker/session/command/offline_choice.hpp"
 #include "broker/session/hop/hop_values.hpp"
 #include "storage/base/clock.hpp"
 #include "storage/base/keyed_set.hpp"
@@ -43,6 +44,7 @@ struct NewCommand {
   StoreMillis expires_at = 0;
   std::optional<CommandGuard> guard{};
   CommandSender sender{};
+  std::optional<OfflineChoice> if_offline{};  // Empty for the default of its kind.
 };
 
 }  // namespace naru::broker

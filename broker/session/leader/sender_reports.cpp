@@ -9,7 +9,7 @@
 namespace naru::broker {
 
 void SenderReports::add(LaneState& lane, const CommandRow& command, const CommandSender& sender,
-                        UnitDraft& unit) {
+                        UnitDraft& unit, CommandReason delay) {
   if (!sender.mqtt) return;
   const MqttSender& client = *sender.mqtt;
   const bool is_final = has_ended(state_of(command));
@@ -17,7 +17,7 @@ void SenderReports::add(LaneState& lane, const CommandRow& command, const Comman
   const auto owe = [&](BytesView topic, BytesView properties) {
     outboxes_.owe(
         lane, {storage::OutboxKind::will, command.device, 0, 0, true, 0},
-        make_device_event(publisher_, command.device, topic, sender_event(command, sender),
+        make_device_event(publisher_, command.device, topic, sender_event(command, sender, delay),
                           {0, 0, context_.wall}, properties),
         unit);
   };

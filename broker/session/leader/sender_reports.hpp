@@ -7,6 +7,7 @@
 // No IO. Used on one shard. Owned by LaneCommands. It has no state.
 #pragma once
 
+#include "broker/session/command/command_reason.hpp"
 #include "broker/session/command/command_sender.hpp"
 #include "broker/session/leader/lane_context.hpp"
 
@@ -20,9 +21,10 @@ class SenderReports {
   SenderReports(LaneContext& context, LaneOutboxes& outboxes, Publisher& publisher)
       : context_(context), outboxes_(outboxes), publisher_(publisher) {}
 
-  // Reports the command's newest step. Does nothing for any other kind of sender.
-  void add(LaneState& lane, const CommandRow& command, const CommandSender& sender,
-           UnitDraft& unit);
+  // Reports the command's newest step. Does nothing for any other kind of sender. For `delay`, see
+  // command_event().
+  void add(LaneState& lane, const CommandRow& command, const CommandSender& sender, UnitDraft& unit,
+           CommandReason delay = CommandReason::none);
 
  private:
   LaneContext& context_;

@@ -24,8 +24,9 @@ void replace_counted(Bytes& row, BytesView value, std::size_t& count) {
 // A row of the kind `mapped` ends with its open command.
 bool belongs_to_command(DeviceRowKind kind) {
   using enum DeviceRowKind;
-  constexpr std::array kinds{sender,      mqtt_sender, guard, waiting_guard,
-                             timed_guard, hold,        pause, measurement_times};
+  constexpr std::array kinds{sender,        mqtt_sender,       guard,
+                             waiting_guard, timed_guard,       hold,
+                             pause,         measurement_times, offline_choice};
   return std::ranges::count(kinds, kind) != 0;
 }
 

@@ -29,6 +29,7 @@ struct Handed {
   Peer peer;
   std::unique_ptr<Channel> channel;  // Null: MQTT straight over the socket.
   Bytes unread;                      // MQTT's bytes from CONNECT on.
+  WireBytes counted{};               // On the shard that has accepted it.
 };
 
 struct Mail {

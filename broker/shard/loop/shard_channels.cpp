@@ -137,6 +137,7 @@ void Shard::send_unsent(Socket& socket) {
   Bytes& unsent = socket.channel->unsent;
   if (unsent.empty() || (socket.waits & Socket::room) != 0) return;
   const ssize_t n = ::send(socket.fd, unsent.data(), unsent.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+  if (n > 0) core_.front().count(socket.id, {.out = static_cast<std::uint32_t>(n)});
   const bool failed = n < 0 && !is_passing(errno);
   if (failed || n == static_cast<ssize_t>(unsent.size())) {
     Bytes{}.swap(unsent);

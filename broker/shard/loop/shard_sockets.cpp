@@ -140,6 +140,7 @@ void Shard::adopt(Handed handed) {
   socket.turned_away = handed.peer.refusal != mqtt::ReasonCode::success;
   turned_away_ += socket.turned_away;
   core_.front().opened(socket.id, std::move(handed.peer));
+  core_.front().count(socket.id, handed.counted);
   socket.channel = std::move(handed.channel);
   end_if_revoked(socket);  // It may have been on its way while a reload went by.
   if (!handed.unread.empty()) feed(socket, handed.unread);
@@ -175,6 +176,7 @@ void Shard::receive(Socket& socket) {
   const ssize_t n = ::recv(socket.fd, buffer_.data(), buffer_.size(), 0);
   if (n > 0) {
     const BytesView wire{buffer_.data(), static_cast<std::size_t>(n)};
+    core_.front().count(socket.id, {.in = static_cast<std::uint32_t>(n)});
     socket.channel ? unwrap(socket, wire) : feed(socket, wire);
   } else if (n == 0 || (errno != EAGAIN && errno != EWOULDBLOCK && errno != EINTR)) {
     drop(socket);
@@ -245,7 +247,10 @@ void Shard::send(Socket& socket) {
     core_.front().sent(socket.id);
     return hear_out(socket);
   }
-  if (n > 0) core_.traffic().socket_bytes_out += static_cast<std::size_t>(n);
+  if (n > 0) {
+    core_.traffic().socket_bytes_out += static_cast<std::size_t>(n);
+    core_.front().count(socket.id, {.out = static_cast<std::uint32_t>(n)});
+  }
   if (n == static_cast<ssize_t>(output->size())) {
     if (output->capacity() > keep_capacity) {
       Bytes{}.swap(*output);
@@ -354,9 +359,10 @@ void Shard::hand_over_all() {
     socket->closing = true;
     ready_.stop(*socket, Socket::input);
     ready_.stop(*socket, Socket::room);
-    host_.hand_over(each.shard, Handed{socket->release(), &socket->listener, each.peer,
-                                       std::move(socket->channel),
-                                       socket->unread ? std::move(*socket->unread) : Bytes{}});
+    host_.hand_over(
+        each.shard,
+        Handed{socket->release(), &socket->listener, each.peer, std::move(socket->channel),
+               socket->unread ? std::move(*socket->unread) : Bytes{}, each.bytes});
   }
 }
 

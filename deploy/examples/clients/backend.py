@@ -15,6 +15,7 @@ import sys
 import time
 import urllib.error
 import urllib.request
+from collections.abc import Iterator
 from typing import Any
 from urllib.parse import quote
 
@@ -58,16 +59,14 @@ def send(device: str, command_id: str, name: str, payload: object) -> Any:
             return command
 
 
-def follow(consumer: str) -> None:
-    """Prints each event. The broker stores the position, so a restart repeats at most one page."""
+def command_events(consumer: str) -> Iterator[Any]:
+    """Yields each event. The broker stores the position, so a restart repeats at most one page."""
     stream, consumer = "/v1/streams/commands", quote(consumer, safe="")
     while True:
         page = call("GET", f"{stream}/records?consumer={consumer}&wait=10")
         if page.get("lost"):
             print(f"retention has deleted {page['lost']} unread events", file=sys.stderr)
-        for record in page["records"]:
-            event = json.loads(record["payload"])
-            print(event["device"], event["id"], event["state"], flush=True)
+        yield from (json.loads(record["payload"]) for record in page["records"])
         if page["records"] or page.get("lost"):
             call("PUT", f"{stream}/consumers/{consumer}", {"cursor": page["cursor"]})
 
@@ -79,6 +78,7 @@ if __name__ == "__main__":
             print(command["state"], json.dumps(command["result"]))
             sys.exit(0 if command["state"] == "succeeded" else 1)
         case ["follow", consumer]:
-            follow(consumer)
+            for event in command_events(consumer):
+                print(event["device"], event["id"], event["state"], flush=True)
         case _:
             sys.exit(__doc__)

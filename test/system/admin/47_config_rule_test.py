@@ -277,7 +277,7 @@ def test_a_store_shows_its_rows(own_broker, join):
     assert {line.split("\t")[3] for line in lines} <= {"keeper", "-"} and len(lines) >= 3
     lane = str(by_kind["session"]["lane"])
     only = naru("store", "dump", *data, "--lane", lane, "--family", "session").splitlines()
-    assert {line.split("\t")[1] for line in only} == {"session", "filter"}
+    assert {line.split("\t")[1] for line in only} == {"session", "filter", "traffic"}
     assert len(naru("store", "dump", *data, "--limit", 2).splitlines()) == 2
     assert "{journal,session" in naru("store", "dump", *data, "--family", "x", code=2)
     own_broker.start()

@@ -45,7 +45,7 @@ def test_commands_campaigns_and_events_name_their_sender(broker):
     assert command["sender"] == campaign["sender"] == "token:namer"
     assert await_listed(broker, "named", 2) == ["token:namer"] * 2
     assert [event["sender"] for event in command_events(broker)
-            if event["device"] == "named"] == ["token:namer"] * 2
+            if event["device"] == "named"] == ["token:namer"] * 3  # One is `undelivered`.
     local = broker.api("POST", "/v1/devices/named/commands", UNLOCK)[1]
     assert local["sender"] == f"uid:{os.getuid()}" and "token_id" not in local
     api.post("/v1/devices/named/commands?forwarded_caller=x", UNLOCK).expect(400)
@@ -234,7 +234,7 @@ def test_a_backend_cancels_by_the_id_that_a_token_chose(start_broker, join):
     assert run_naru(broker, "cmd", "cancel", "hired", "trip-7").returncode == 0
     assert received(take_commands(join(broker, V5, "hired"))) == []
     assert [(each["id"], each["chosen_id"], each["state"]) for each in command_events(broker)] == [
-        (command["id"], "trip-7", state) for state in ("queued", "cancelled")]
+        (command["id"], "trip-7", state) for state in ("queued", "queued", "cancelled")]
 
 
 @pytest.mark.parametrize("is_campaign", [False, True])

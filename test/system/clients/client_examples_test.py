@@ -246,7 +246,7 @@ def reset_link(device):
 
 def test_each_program_has_fewer_than_100_lines():
     programs = re.findall(r"(?m)^\| \[.*?\]\((.*?)\)", README)
-    assert len(programs) == len(DEVICES + BACKENDS)
+    assert len(programs) == len([*DEVICES, *BACKENDS, "wake.py"])
     for name in programs:
         assert len((EXAMPLES / name).read_text().splitlines()) < 100, name
 

@@ -132,7 +132,7 @@ def test_a_wait_for_a_command_follows_its_lane(three_nodes):
     old, new, _ = three_nodes()
     [car] = names_on(old, "car")
     path = f"/v1/devices/{car}/commands"
-    assert old.api("POST", path, {"id": "c1", "name": "unlock"})[0] == 201
+    assert old.api("POST", path, {"id": "c1", "name": "unlock", "if_offline": "wait"})[0] == 201
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         waiting = pool.submit(old.api, "GET", f"{path}/c1?wait=60&version=1")
         naru(old, "lanes", "move", lane_of(car), "--to", number_of(new))

@@ -60,6 +60,7 @@ def test_a_sender_follows_the_states_of_its_command(centre, join, version, qos):
     sender = follow_states(join(centre, version, **login("backend"), **keep(version)))
     publish_command(sender, "car", "c", qos, payload=[1], group="doors", expires_s=90)
     assert take_state(sender, "queued")["id"] == "c"
+    assert take_state(sender, "queued")["reason_code"] == "offline"
     car = take_commands(join(centre, V5, "car"))
     reply(car, car.take(), "failed", {"why": "jammed"})
     states = [json.loads(sender.take().payload) for _ in range(3)]

@@ -14,7 +14,15 @@ from device_ca import set_template
 from http_api import ApiClient, await_record_set, create_token
 from narud_server import wait_until
 from raw_mqtt import V5, keep
-from store_fixture import DAY, NEVER, PATIENCE_SECONDS, SETTINGS, call, subscribe_offline
+from store_fixture import (
+    DAY,
+    NEVER,
+    PATIENCE_SECONDS,
+    SETTINGS,
+    before_undelivered_event,
+    call,
+    subscribe_offline,
+)
 
 SPEEDS = {"parked": 0, "moving": 90}  # By device.
 GUARD = {"condition": "speed = 0"}
@@ -85,6 +93,7 @@ def read_notes(ca):
 
 def without_new_fields(now, then):
     if isinstance(now, dict) and isinstance(then, dict):
+        now = before_undelivered_event(now, then)
         return {name: without_new_fields(now[name], then[name]) for name in then if name in now}
     if isinstance(now, list) and isinstance(then, list) and len(now) == len(then):
         return list(map(without_new_fields, now, then, strict=True))

@@ -78,6 +78,12 @@ def call(server, method, path, body=None):
     return answer
 
 
+def before_undelivered_event(now, then):
+    """A stored command for an offline device gets that event, and so one more version."""
+    has_event = now.get("state") == "queued" and now.get("version") == then.get("version", 0) + 1
+    return {**now, "version": then["version"]} if has_event else now
+
+
 def subscribe_offline(server, client_id, topic_filter, options, version=V5, properties=()):
     """Creates a persistent session with one subscription, and disconnects its client."""
     client = connect(server, client_id, version)

@@ -21,6 +21,7 @@ from store_fixture import (
     SECTIONS,
     SETTINGS,
     UNRELEASED_PACKET_ID,
+    before_undelivered_event,
     call,
     connect,
     connect_when_available,
@@ -223,7 +224,8 @@ def test_retained_messages_are_sent_and_can_be_replaced(upgraded, contents, join
 def test_commands_keep_their_states_and_can_finish(upgraded, contents, resume, part):
     path = f"/v1/devices/{part}-car/commands"
     recorded = contents[part]["commands"]
-    assert_same_fields(upgraded.get(path)["commands"], recorded)
+    commands = map(before_undelivered_event, upgraded.get(path)["commands"], recorded, strict=True)
+    assert_same_fields(list(commands), recorded)
 
     device = resume(upgraded, f"{part}-car")
     call(upgraded, "POST", path, {"id": "new", "name": "lock", "expires_s": DAY})

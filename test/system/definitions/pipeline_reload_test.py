@@ -126,7 +126,8 @@ def test_a_sink_that_moves_with_an_unfinished_file_loses_and_repeats_nothing(sta
     publish(car, range(100, 200))
     await_written(tmp_path, range(200))
     assert broker.api("POST", "/v1/devices/car/commands", {"name": "lock"})[0] == 201
-    assert [each["state"] for each in payloads(broker, "commands")] == ["queued"]
+    assert [(each["state"], "undelivered" in each) for each in payloads(broker, "commands")] == [
+        ("queued", False), ("queued", True)]
 
 
 def test_a_wrong_file_changes_nothing(start_broker, join, tmp_path):

@@ -185,7 +185,7 @@ def test_a_device_is_shown_online_and_offline(api, broker, join, unique, version
     car.disconnect()
     offline = await_offline(broker, device)
     assert offline == {**online, "connected": False, "last_seen": offline["last_seen"],
-                       "disconnect_reason": "normal_disconnection"}
+                       "disconnect_reason": "normal_disconnection", "traffic": offline["traffic"]}
     wait_until(lambda: listed(api, prefix=device) == [device])
     assert json.loads(naru(broker, "--json", "devices", "show", device)) == offline
     assert "normal_disconnection" in naru(broker, "devices", "show", device)

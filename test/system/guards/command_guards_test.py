@@ -164,14 +164,15 @@ def test_the_stream_has_every_state_change_in_order(broker, join):
         if event["device"] == "logged":
             events.setdefault(event["id"], []).append(event)
     assert {name: " ".join(each["state"] for each in found) for name, found in events.items()} == {
-        "expires": "queued expired", "cancelled": "queued cancelled", "older": "queued superseded",
-        "works": "queued sent delivered accepted running running succeeded",
-        "guarded": "queued rejected"}
+        "expires": "queued queued expired", "cancelled": "queued queued cancelled",
+        "older": "queued queued superseded", "guarded": "queued queued rejected",
+        "works": "queued queued sent delivered accepted running running succeeded"}
+    assert all(found[1]["undelivered"] for found in events.values())
     works, command = events["works"], broker.get("/v1/devices/logged/commands/works")
-    assert [(each["state"], each["result"]) for each in works[3:]] == steps
+    assert [(each["state"], each["result"]) for each in works[4:]] == steps
     assert [each["version"] for each in works] == list(range(1, command["version"] + 1))
     for field in "name", "group", "payload", "expires_at":
-        assert works[0][field] == command[field]
+        assert works[0][field] == works[1][field] == command[field]
     assert works[-1]["at"] == command["states"][-1]["at"]
     assert events["guarded"][-1]["result"]["reason"].startswith("guard: ")
 
@@ -190,7 +191,7 @@ def test_guards_survive_kill9_and_a_sink_alone_enables_the_stream(start_broker, 
     assert "speed is 20" in reason_of(broker, "car", "fails")
     assert broker.get("/v1/devices/car/commands/fails")["guard"] == {**STANDING, "max_age_s": 60}
     expected = command_events(broker)
-    assert (expected[-1]["id"], expected[-1]["state"], len(expected)) == ("holds", "succeeded", 6)
+    assert (expected[-1]["id"], expected[-1]["state"], len(expected)) == ("holds", "succeeded", 8)
 
     def written():
         records = [json.loads(line) for path in tmp_path.rglob("[!.]*.ndjson")

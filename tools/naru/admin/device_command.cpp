@@ -35,6 +35,7 @@ struct SendOptions {
   std::string expires = "60s";
   std::string id;
   std::string group;
+  std::string if_offline;
   std::string timeout;
   std::string guard;
   std::optional<std::uint64_t> guard_age_s;  // 0 for any age.
@@ -132,6 +133,7 @@ Result<Json> command_body(const SendOptions& options, Millis expires) {
   // The id is chosen here, so that a request whose outcome is unknown can be repeated safely.
   body["id"] = options.id.empty() ? broker::encode_hex(broker::random_bytes(8)) : options.id;
   if (!options.group.empty()) body["group"] = options.group;
+  if (!options.if_offline.empty()) body["if_offline"] = options.if_offline;
   if (!options.guard.empty()) body["guard"]["condition"] = options.guard;
   if (options.guard_age_s == 0u) body["guard"]["any_age"] = true;
   if (const auto age_s = options.guard_age_s.value_or(0)) body["guard"]["max_age_s"] = age_s;
@@ -162,6 +164,8 @@ Result<Json> post_command(ControlClient& broker, const SendOptions& options, con
 
 // A terminal gets this line only if something delays the command.
 void explain_queued(const Json& command) {
+  if (text_of(command, "state") == "rejected")
+    print_error("the command was rejected: " + text_of(command, "result.reason"));
   if (text_of(command, "state") != "queued") return;
   const std::string reason =
       command.contains("queued_reason") ? member_cell(command, "queued_reason") : "";
@@ -230,7 +234,8 @@ Outcome run_list(const Invocation& invocation, const CommandOptions& options) {
                         {"STATE", "state"},
                         {"CREATED", "created_at"},
                         {"EXPIRES", "expires_at"},
-                        {"RESULT", "result", member_cell}},
+                        {"RESULT", "result", member_cell},
+                        {"REASON", "reason_code"}},
                        invocation.json);
 }
 
@@ -256,6 +261,8 @@ Outcome run_one(ControlClient& broker, bool json, const CommandOptions& options,
     table.add({path, member_cell(*command, path)});
   }
   if (command->contains("guard")) table.add({"guard", member_cell(*command, "guard")});
+  if (command->contains("reason_code"))
+    table.add({"reason code", member_cell(*command, "reason_code")});
   if (command->contains("queued_reason"))
     table.add({"reason", member_cell(*command, "queued_reason")});
   if (command->contains("chosen_id")) table.add({"chosen id", member_cell(*command, "chosen_id")});
@@ -309,6 +316,10 @@ void add_send(CLI::App& parent, Invocation& invocation) {
                "Use this idempotency key: sending it twice creates one command");
   add_nonempty(*send, "--group", "NAME", options->group,
                "Supersede the device's pending commands in this group");
+  send->add_option("--if-offline", options->if_offline,
+                   "If the device is offline: notify with one event, wait without it, or fail at "
+                   "once (default: notify, and wait in a campaign)")
+      ->check(CLI::IsMember({"notify", "wait", "fail"}));
   send->add_flag("--wait", options->wait,
                  "Print each state change; exit 0 if the command succeeded, 1 if not");
   send->add_option("--timeout", options->timeout,

@@ -64,6 +64,13 @@ Outcome list_devices(ControlClient& broker, bool json, const DevicesOptions& opt
                               {"LAST SEEN", "last_seen"}, {"REASON", "disconnect_reason"},
                               {"ADDRESS", "address"},     {"IDENTITY", "identity"},
                               {"QUEUED", "queued"}};
+  if (options.sort == "bytes_today") {
+    columns.push_back({"BYTES", "traffic.today.bytes"});
+    columns.push_back({"CONNECTS", "traffic.today.connects"});
+  } else if (options.sort == "bytes_month") {
+    columns.push_back({"BYTES", "traffic.month.bytes"});
+    columns.push_back({"CONNECTS", "traffic.month.connects"});
+  }
   if (options.shows_tags) columns.push_back({"TAGS", "tags"});
   if (!options.signals.empty()) columns.push_back({"SIGNALS", "signals"});
   print_list(*devices, columns, json);
@@ -151,9 +158,8 @@ void add_devices_command(CLI::App& app, Invocation& invocation) {
   add_nonempty(list, "--signals", "NAMES", options->signals,
                "Show these reported values, such as speed,battery");
   list.add_flag("--show-tags", options->shows_tags, "Show the tags of each device");
-  list.add_option("--sort", options->sort,
-                  "Sort by id, or by last_seen or queued with the highest first")
-      ->check(CLI::IsMember({"id", "last_seen", "queued"}));
+  list.add_option("--sort", options->sort, "Sort by id, or by another value with the highest first")
+      ->check(CLI::IsMember({"id", "last_seen", "queued", "bytes_today", "bytes_month"}));
   list.add_option("--limit", options->limit, "List at most this many devices (default: all)")
       ->check(CLI::Range(1, 10'000'000));
 

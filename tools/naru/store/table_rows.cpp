@@ -150,6 +150,16 @@ void describe_row(const broker::LateUploads& row, Json& out) {
     periods.push_back({{"from", time_text(from)}, {"to", time_text(to)}, {"delay_ms", delay}});
 }
 
+void describe_row(const broker::OfflineChoiceRow& row, Json& out) {
+  out["if_offline"] = broker::name(row.choice);
+}
+
+void describe_row(const broker::TrafficRow& row, Json& out) {
+  out["counted_at"] = time_text(row.counted_at);
+  out["bytes_today"] = row.today.bytes();
+  out["bytes_month"] = row.month.bytes();
+}
+
 void describe_row(const broker::TagHistory& row, Json& out) {
   Json& periods = out["periods"] = Json::array();
   for (const broker::TagHistory::Period& each : row.periods) {

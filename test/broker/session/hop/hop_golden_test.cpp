@@ -33,7 +33,8 @@ TEST_CASE("B54: every hop has its golden bytes, on which nodes of two releases a
       "release_pending", "detach_again",    "gateway_attach",   "gateway_detach",
       "gateway_dropped", "command_request", "command_copy",     "unreadable_reply",
       "recipient_query", "recipient_check", "recipient_answer", "mapped_command",
-      "recipient_ready", "program_query",   "program_answer",   "reply_path"};
+      "recipient_ready", "program_query",   "program_answer",   "reply_path",
+      "traffic"};
   static_assert(std::size(names) == std::variant_size_v<HopKinds>,
                 "a new hop needs its golden bytes");
   test::Golden golden{NARU_HOP_GOLDEN_FILE};

@@ -71,6 +71,7 @@ inline std::vector<broker::Hop> sample_cluster_hops() {
       hop::ProgramQuery{7, "z"},
       hop::ProgramAnswer{7, "z", connection, "10.0.0.1:5", 5},
       hop::ReplyPath{"car", connection, hop::ReplyPath::Event::acknowledged_reply},
+      hop::Traffic{{{"car", {300, 4}, 9'000, true}}},
   };
 }
 
