@@ -64,6 +64,13 @@ export interface Vehicle extends Position {
   alerts?: string[];
 }
 
+export interface TrafficCounts {
+  bytes: number;
+  bytes_in: number;
+  bytes_out: number;
+  connects: number;
+}
+
 export interface Device {
   id: string;
   connected: boolean;
@@ -76,6 +83,7 @@ export interface Device {
   gateway?: string;
   disconnect_reason: string | null;
   queued: number;
+  traffic?: { today: TrafficCounts; month: TrafficCounts };
   position: Position | null;
   tags?: Tags;
   mapped_commands?: string[];
@@ -130,6 +138,7 @@ export interface Command {
   guard?: Guard;
   sender?: string | null;
   state: string;
+  reason_code?: string;
   queued_reason?: string;
   created_at: number;
   expires_at: number;

@@ -3,10 +3,10 @@ import { useMemo, useState } from "preact/hooks";
 import { getOrNull, path } from "../../api/client";
 import { usePoll } from "../../api/hooks";
 import { may } from "../../api/session";
-import type { Device, DeviceState } from "../../api/types";
+import type { Device, DeviceState, TrafficCounts } from "../../api/types";
 import { useParameter } from "../../router";
 import { Store } from "../../store";
-import { moment, words } from "../../ui/format";
+import { bytes, count, moment, words } from "../../ui/format";
 import { Card, DeviceLink, Empty, Facts, Time, When } from "../../ui/parts";
 import { OpenAlerts } from "../alerts/OpenAlerts";
 import { Events, Trips } from "./Activity";
@@ -35,6 +35,12 @@ async function load(id: string): Promise<{ device: Device; state: DeviceState } 
   return device && state && { device, state };
 }
 
+function trafficText(counts?: TrafficCounts): string | null {
+  if (!counts) return null;
+  const { bytes_in, bytes_out, connects } = counts;
+  return `${bytes(bytes_in)} sent, ${bytes(bytes_out)} received, ${count(connects, "connect")}`;
+}
+
 function Connection({ device }: { device: Device }) {
   const reason = device.disconnect_reason;
   const isLorawan = device.protocol === "lorawan";
@@ -44,7 +50,9 @@ function Connection({ device }: { device: Device }) {
       <Facts
         rows={[
           ["Connected", isLorawan ? null : <Time at={device.connected_at} />],
-          ["Last seen", device.connected ? "now" : <Time at={device.last_seen} />],
+          ["Last seen", <Time at={device.last_seen} />],
+          ["Data today", trafficText(device.traffic?.today)],
+          ["This month", trafficText(device.traffic?.month)],
           ["Disconnected by", reason && words(reason)],
           ["Gateway", device.gateway && <DeviceLink id={device.gateway} />],
           ["Address", device.address],

@@ -61,14 +61,18 @@ function termsOf({ sender, group, created_at, expires_at }: Command): string {
     .join(" · ");
 }
 
-/** A list of commands lacks the reason. A failure to load it is left to that list to report. */
+/** A list has only the general reason. A failure to load more is left to that list to report. */
 function QueuedReason({ command, ban }: { command: Command; ban?: string }) {
   const url = path(["devices", command.device, "commands", command.id]);
-  const reason = usePoll(url, () => get<Command>(url).catch(() => null), 10_000).data
-    ?.queued_reason;
+  const exact = usePoll(
+    `${url} ${command.reason_code ?? ""}`,
+    () => get<Command>(url).catch(() => null),
+    10_000,
+  );
+  const reason = (exact.data ?? command).queued_reason;
   return (
     <p class="detail">
-      Stored. {reason && <Message text={reason} />}{" "}
+      {command.state === "queued" && "Stored."} {reason && <Message text={reason} />}{" "}
       {ban && (
         <strong>
           <Message text={ban} />
@@ -95,6 +99,7 @@ function Timeline(props: {
             {command.name}
           </strong>
           <Badge state={command.state} />
+          {command.reason_code && <code>{command.reason_code}</code>}
         </div>
         <small class="row">
           <Time at={command.created_at} />
@@ -132,7 +137,9 @@ function Timeline(props: {
       {wasWithdrawnLate(command) && (
         <Note tone="warn">The command was already sent, so the device may still carry it out.</Note>
       )}
-      {command.state === "queued" && <QueuedReason command={command} ban={props.ban} />}
+      {(command.state === "queued" || command.queued_reason) && (
+        <QueuedReason command={command} ban={props.ban} />
+      )}
     </li>
   );
 }

@@ -52,7 +52,9 @@ export function Summary({ device, state }: { device: Device; state: DeviceState 
         ))}
         <div>
           <dt>Last seen</dt>
-          <dd class="word">{device.connected ? "now" : <Time at={device.last_seen} />}</dd>
+          <dd class="word">
+            <Time at={device.last_seen} />
+          </dd>
         </div>
         <div class="alerts">
           <dt>Open alerts</dt>

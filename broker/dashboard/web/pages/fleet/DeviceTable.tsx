@@ -1,12 +1,14 @@
 import type { VNode } from "preact";
 import type { Device, Json } from "../../api/types";
 import { useStore } from "../../store";
-import { number, reading } from "../../ui/format";
+import { bytes, number, reading } from "../../ui/format";
 import { Icon } from "../../ui/icons";
 import { nameTag } from "../../ui/names";
 import { DeviceLink, PresenceBadge, Time } from "../../ui/parts";
 import { isDescending, signalOf, tagOf, type Order } from "./order";
 import type { AlertsByDevice } from "./selection";
+
+const NUMBER_COLUMNS = ["queued", "bytes_today", "bytes_month"];
 
 interface Props {
   devices: Device[];
@@ -45,7 +47,7 @@ export function DeviceTable({ devices, signals, tags, alerts, order, setOrder }:
       <th
         key={column}
         scope="col"
-        class={column === "queued" ? "number" : undefined}
+        class={NUMBER_COLUMNS.includes(column) ? "number" : undefined}
         aria-sort={isSorted ? direction : undefined}
       >
         <button
@@ -69,6 +71,8 @@ export function DeviceTable({ devices, signals, tags, alerts, order, setOrder }:
             {tags.map((key) => heading(`tag.${key}`, key))}
             {heading("last_seen", "Last seen")}
             {heading("queued", "Backlog")}
+            {heading("bytes_today", "Data today")}
+            {heading("bytes_month", "This month")}
           </tr>
         </thead>
         <tbody>
@@ -86,8 +90,12 @@ export function DeviceTable({ devices, signals, tags, alerts, order, setOrder }:
               {tags.map((key) => (
                 <ValueCell key={`tag.${key}`} value={tagOf(device, key)} />
               ))}
-              <td>{device.connected ? "now" : <Time at={device.last_seen} />}</td>
+              <td>
+                <Time at={device.last_seen} />
+              </td>
               <td class="number">{number(device.queued)}</td>
+              <td class="number">{bytes(device.traffic?.today.bytes ?? 0)}</td>
+              <td class="number">{bytes(device.traffic?.month.bytes ?? 0)}</td>
             </tr>
           ))}
         </tbody>

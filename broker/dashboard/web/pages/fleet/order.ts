@@ -1,4 +1,4 @@
-// The orders of the fleet's list. The broker provides three, and the browser sorts for the others.
+// The orders of the fleet's list. The broker provides five, and the browser sorts for the others.
 import type { Device, Json } from "../../api/types";
 import { valueText } from "../../ui/format";
 import { findTag, nameTag } from "../../ui/names";
@@ -6,12 +6,12 @@ import { versionSortKey } from "../../ui/versions";
 import type { AlertsByDevice } from "./selection";
 
 export interface Order {
-  /** One of id, name, status, last_seen, queued, signal.NAME and tag.KEY. */
+  /** One of HIGHEST_FIRST, id, name, status, signal.NAME and tag.KEY. */
   column: string;
   isReversed: boolean;
 }
 
-const HIGHEST_FIRST = ["last_seen", "queued"];
+const HIGHEST_FIRST = ["last_seen", "queued", "bytes_today", "bytes_month"];
 const collator = new Intl.Collator("en", { numeric: true });
 
 export function isBrokerOrder({ column, isReversed }: Order): boolean {
@@ -36,6 +36,8 @@ function sortValue(device: Device, column: string, alerts?: AlertsByDevice): Jso
   if (column === "name") return tagOf(device, nameTag.value) ?? device.id;
   if (column === "status") return (alerts?.has(device.id) ? 0 : 2) + (device.connected ? 0 : 1);
   if (column === "last_seen") return device.connected ? Number.MAX_VALUE : device.last_seen;
+  if (column === "bytes_today") return device.traffic?.today.bytes ?? 0;
+  if (column === "bytes_month") return device.traffic?.month.bytes ?? 0;
   return column === "queued" ? device.queued : null;
 }
 
