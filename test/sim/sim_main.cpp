@@ -114,6 +114,7 @@ const std::vector<FleetPlant> fleet_plants{
     {"skip_stages", skip_stages, "rollouts bad-firmware", "cluster restore wrong-clock"},
     {"ignore_late_reply", ignore_late_reply, "commands"},
     {"hide_late_result", hide_late_result, "commands"},
+    {"repeat_undelivered", repeat_undelivered, "sleeping-car", "cluster restore wrong-clock"},
     {"command_unheard_device", command_unheard_device, "commands refusals garages",
      "cluster gateway bridge"},
     {"forget_refusals", forget_refusals, "commands guards refusals",

@@ -144,6 +144,7 @@ void SimNode::drop(std::uint16_t shard, ConnectionId id) {
 // ---- turns -------------------------------------------------------------------------------------
 
 void SimNode::feed(std::uint16_t shard, ConnectionId id, Socket& socket, BytesView fresh) {
+  shards_[shard]->front().count(id, {.in = static_cast<std::uint32_t>(fresh.size())});
   socket.unread.append(fresh);
   socket.fed = true;
   const std::size_t taken = shards_[shard]->front().receive(id, socket.unread);

@@ -19,6 +19,7 @@ std::vector<std::unique_ptr<Part>> make_parts(World& world) {
   parts.push_back(make_rentals(world));
   parts.push_back(make_rollouts(world));
   parts.push_back(make_slow_tracker(world));
+  parts.push_back(make_sleeping_car(world));
   parts.push_back(make_machine_faults(world));
   parts.push_back(make_status_check(world));
   parts.push_back(make_level_check(world));  // Its check ends the run.

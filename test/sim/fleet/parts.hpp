@@ -22,6 +22,7 @@ std::unique_ptr<Part> make_wrong_clock(World& world);
 std::unique_ptr<Part> make_rentals(World& world);
 std::unique_ptr<Part> make_rollouts(World& world);
 std::unique_ptr<Part> make_slow_tracker(World& world);
+std::unique_ptr<Part> make_sleeping_car(World& world);
 std::unique_ptr<Part> make_machine_faults(World& world);
 std::unique_ptr<Part> make_status_check(World& world);
 std::unique_ptr<Part> make_level_check(World& world);
