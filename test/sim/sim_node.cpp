@@ -144,7 +144,10 @@ void SimNode::drop(std::uint16_t shard, ConnectionId id) {
 // ---- turns -------------------------------------------------------------------------------------
 
 void SimNode::feed(std::uint16_t shard, ConnectionId id, Socket& socket, BytesView fresh) {
-  shards_[shard]->front().count(id, {.in = static_cast<std::uint32_t>(fresh.size())});
+  // Reports of traffic go on while a client pings. Only a fleet's run ends without waiting for
+  // silence, and only its nodes have a machine.
+  if (options_.machine != nullptr)
+    shards_[shard]->front().count(id, {.in = static_cast<std::uint32_t>(fresh.size())});
   socket.unread.append(fresh);
   socket.fed = true;
   const std::size_t taken = shards_[shard]->front().receive(id, socket.unread);

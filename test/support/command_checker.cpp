@@ -4,6 +4,7 @@
 #include <array>
 #include <map>
 #include <optional>
+#include <utility>
 
 #include "test/support/command_history.hpp"
 
@@ -93,7 +94,10 @@ class Fate {
                          broker::device_may_report(state);  // What a device has done, it has done.
     // A reply to a cancelled command repeats that state.
     if (before == CommandState::cancelled && state == before && !said_.empty()) return {};
-    if (!first && !is_late && (broker::has_ended(before) || state <= before)) return "went back";
+    const bool is_undelivered = !first && state == before && state <= CommandState::sent;
+    if (is_undelivered && std::exchange(was_undelivered_, true)) return "was undelivered twice";
+    if (!first && !is_late && !is_undelivered && (broker::has_ended(before) || state <= before))
+      return "went back";
     const bool has_ended =
         on_the_way_ != 0 && expires_at_ <= record.at;  // Wherever its lane moves.
     if (!has_ended && (record.expires_at + replicas_apart_ < expires_at_ ||
@@ -137,7 +141,7 @@ class Fate {
 
   StoreMillis on_the_way_, replicas_apart_;
   std::size_t asked_ = 0, refused_ = 0;
-  bool promised_ = false, cancel_asked_ = false;
+  bool promised_ = false, cancel_asked_ = false, was_undelivered_ = false;
   bool left_ = false, received_ = false, is_mapped_ = false;
   StoreMillis expires_at_ = 0;
   std::optional<StoreMillis> waiting_, cancelled_at_;

@@ -115,6 +115,8 @@ TEST_CASE("check_commands says what is wrong with the life of a command", "[supp
        Row{"is lost", Story{}.promise().deliver().succeed().say(What::vanished)},
        Row{"went back", Story{}.promise().deliver().step(State::sent).expire()},
        Row{"went back", Story{}.promise().deliver().succeed().expire()},
+       Row{"was undelivered twice",
+           Story{}.promise().step(State::queued).step(State::sent).step(State::sent).expire()},
        Row{"did not begin as queued", Story{}.say(What::asked).step(State::sent).expire()},
        Row{"was refused and is in the ledger",
            Story{}.say(What::asked).say(What::refused).step(State::queued).expire()},

@@ -52,6 +52,8 @@ class SleepingCar final : public Part {
   bool is_undisturbed() const { return is_stored_ && faults_.last() + minute_ms < posted_at_; }
 
   void fall_asleep() {
+    // After an outage, the client's next attempt can be later than the command's expiry.
+    if (!client_.is_connected()) return plan_night();
     world_.trace("the sleeper falls asleep");
     client_.set_network(false);
     plan(1 + rng_.below(rng_.chance(0.7) ? 3'000 : hour_ms), &SleepingCar::send_unlock);

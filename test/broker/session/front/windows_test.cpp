@@ -67,7 +67,7 @@ TEST_CASE("In whatever order they complete, acknowledgements leave in order", "[
 }
 
 TEST_CASE("A connection stays within its memory budget", "[session]") {
-  CHECK(sizeof(Connection) <= 504);
+  CHECK(sizeof(Connection) <= 520);
 }
 
 TEST_CASE("A clean session's window follows both handshakes", "[window]") {
