@@ -196,6 +196,18 @@ def test_a_form_has_each_field(site, open_tab, schema, address, opener):
         page.locator(f"[name={field}]").first.wait_for(state="attached")
 
 
+def test_a_command_is_rejected_if_its_device_is_offline(site, open_tab):
+    tab = open_tab(site).log_in()
+    page = tab.go("fleet/car1")
+    tab.fill(Command="honk")
+    page.locator("[name=if_offline]").select_option("fail")
+    tab.button("Send").click()
+    expect(page.locator("code").filter(has_text="offline").first).to_have_text("offline")
+    [command] = site.get("/v1/devices/car1/commands")["commands"]
+    assert (command["state"], command["reason_code"]) == ("rejected", "offline")
+    tab.screenshot("if-offline")
+
+
 def test_a_campaign_gets_its_further_options(site, open_tab):
     tab = open_tab(site).log_in()
     page = tab.go("commands")

@@ -9,7 +9,8 @@ import { Lifetime } from "../ui/Lifetime";
 
 const NO_GUARD = { condition: "", max_age_s: "", any_age: "", for_s: "", wait: "" };
 
-type Values = typeof NO_GUARD & Record<"name" | "payload" | "group" | "expires_s", string>;
+type Values = typeof NO_GUARD &
+  Record<"name" | "payload" | "group" | "expires_s" | "if_offline", string>;
 
 export interface CommandDraft {
   values: Values;
@@ -68,7 +69,7 @@ interface DraftState {
  * model. Of a command that was sent only a typed guard stays, for a name whose model has none.
  */
 export function useCommandDraft(expires_s: string, models?: Map<string, Command>): CommandDraft {
-  const blank = { name: "", payload: "", group: "", expires_s, ...NO_GUARD };
+  const blank = { name: "", payload: "", group: "", if_offline: "", expires_s, ...NO_GUARD };
   const [state, update] = useRemembered<DraftState>("command", { values: blank, typed: {} });
   const { values } = state;
   const edit = (change: Partial<Values>) =>
@@ -93,12 +94,14 @@ export function useCommandDraft(expires_s: string, models?: Map<string, Command>
     const { name, group, payload } = values;
     const expires_s = Number(values.expires_s);
     const fields = { id, name: name.trim(), expires_s, group: group.trim() || undefined };
-    return commandJson({ ...fields, guard: guardOf(values) }, payload);
+    const if_offline = values.if_offline || undefined;
+    return commandJson({ ...fields, if_offline, guard: guardOf(values) }, payload);
   };
   return { values, rename, markSent, edit, json };
 }
 
-export function CommandFields({ draft }: { draft: CommandDraft }): VNode {
+export function CommandFields(props: { draft: CommandDraft; isCampaign?: boolean }): VNode {
+  const { draft, isCampaign } = props;
   const { values } = draft;
   const bind = (name: keyof Values) => ({
     name,
@@ -135,6 +138,13 @@ export function CommandFields({ draft }: { draft: CommandDraft }): VNode {
         </Field>
         <Field label="Group">
           <input placeholder="optional" {...bind("group")} />
+        </Field>
+        <Field label="If offline">
+          <select {...bind("if_offline")}>
+            <option value={isCampaign ? "notify" : ""}>Notify</option>
+            <option value={isCampaign ? "" : "wait"}>Wait</option>
+            {!isCampaign && <option value="fail">Fail</option>}
+          </select>
         </Field>
       </div>
       {values.condition.trim() !== "" && (

@@ -184,7 +184,7 @@ function NewCampaign() {
   return (
     <Card title="New campaign">
       <Form onSubmit={() => action.run(review)}>
-        <CommandFields draft={draft} />
+        <CommandFields draft={draft} isCampaign />
         <div class="fields">
           <Field label="Devices" hint="* matches any text.">
             <input
