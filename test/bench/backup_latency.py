@@ -2,6 +2,8 @@
 """How much backups slow the PUBACKs of a node, with the destination on the store's disk.
 
 Runs without and with backups take turns. In the latter, `naru backup now` runs back to back.
+The node has one processor and the load generator another. If they share processors, the backup
+delays the generator, because a thread's priority counts only within its own scheduling group.
 """
 
 import concurrent.futures
@@ -45,6 +47,9 @@ def main():
         vault = stack.enter_context(tempfile.TemporaryDirectory())
         section = f"backup {vault}\nencryption_keyfile {new_key(directory)}\nkeep 2\n"
         node = stack.enter_context(contextlib.closing(Server("", DEFAULT_SECTIONS + section)))
+        own, other, *_ = sorted(os.sched_getaffinity(0))
+        node.prefix = ["taskset", "--cpu-list", str(other)]
+        os.sched_setaffinity(0, {own})
         await_backups(node.start())
         fill(node)
         rounds = [(puback_ms_p99(node, False), puback_ms_p99(node, True)) for _ in range(ROUNDS)]
