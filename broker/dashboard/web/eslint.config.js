@@ -6,6 +6,7 @@ const markup = "Text from devices must stay text: build elements instead of HTML
 
 export default typescript.config({
   files: ["**/*.ts", "**/*.tsx"],
+  ignores: ["api/schemas.ts"],
   extends: [js.configs.recommended, ...typescript.configs.recommendedTypeChecked],
   languageOptions: { parserOptions: { projectService: true } },
   plugins: { "react-hooks": hooks },

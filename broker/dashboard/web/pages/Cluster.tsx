@@ -47,7 +47,7 @@ function DrainControl({ view, node }: { view: View; node: number }) {
         <Note tone={drain.safe ? "good" : "warn"}>
           {drain.safe
             ? "Drained. It is safe to stop this node."
-            : `Draining: ${count(drain.lanes, "lane")} and ${count(drain.connections, "client")} left.`}
+            : `Draining: ${count(drain.lanes ?? 0, "lane")} and ${count(drain.connections ?? 0, "client")} left.`}
           {drain.failure && (
             <p>
               <Message text={drain.failure} />

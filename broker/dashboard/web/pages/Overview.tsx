@@ -39,7 +39,7 @@ function Warning({ text }: { text: string }) {
 }
 
 function Health({ status }: { status: Status }) {
-  const { problems, warnings } = status;
+  const { problems, warnings = [] } = status;
   const isStale = useIsUncertain();
   const tone = status.health !== "green" ? "bad" : warnings.length > 0 || isStale ? "warn" : "good";
   const summary = [
@@ -157,7 +157,7 @@ export function Overview(): VNode {
               ["Subscriptions", number(status.data.subscriptions)],
               ["Queued messages", number(status.data.queued_messages)],
               ["Retained messages", number(status.data.retained)],
-              ["Open commands", number(status.data.commands.open)],
+              ["Open commands", number(status.data.commands.open ?? 0)],
               ...(status.data.bridges ?? []).map(({ name, state }): [string, string] => [
                 `Bridge ${name}`,
                 state,

@@ -38,7 +38,7 @@ function Queue({ client }: { client: Client }) {
     <>
       <Facts
         rows={[
-          ["Queued", `${number(client.queued)} (${bytes(client.queued_bytes)})`],
+          ["Queued", `${number(client.queued ?? 0)} (${bytes(client.queued_bytes ?? 0)})`],
           ["In flight", client.in_flight],
           ["Subscriptions", number(subscriptions.length)],
         ]}

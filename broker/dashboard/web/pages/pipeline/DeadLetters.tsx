@@ -81,7 +81,7 @@ export function DeadLetters({ total }: { total: number }): VNode {
                       <Badge state={words(record.note ?? "")} tone="bad" />
                       <p class="detail">{record.note_text}</p>
                     </td>
-                    <td class="text mono">{shorten(record.topic)}</td>
+                    <td class="text mono">{shorten(record.topic ?? "")}</td>
                     <td class="text mono">{shorten(payloadText(record))}</td>
                   </tr>
                 ))}

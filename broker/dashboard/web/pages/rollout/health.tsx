@@ -28,8 +28,8 @@ export function sumOf(stages: Stage[], fields: (Health | "devices")[]): number {
   return stages.flatMap((stage) => fields.map((field) => stage[field])).reduce((a, b) => a + b, 0);
 }
 
-export function HealthBadge({ health }: { health: Health }): VNode {
-  return <Badge state={health} tone={HEALTH_TONES[health]} />;
+export function HealthBadge({ health }: { health: string }): VNode {
+  return <Badge state={health} tone={HEALTH_TONES[health as Health]} />;
 }
 
 export function HealthProgress({ stages }: { stages: Stage[] }): VNode {
