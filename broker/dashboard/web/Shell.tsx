@@ -1,7 +1,7 @@
 // The navigation, and the page that the address names.
 import type { VNode } from "preact";
 import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
-import { doubts, isReachable, path } from "./api/client";
+import { isReachable, path } from "./api/client";
 import { shortfalls, useGet } from "./api/hooks";
 import { logOut, may, type Session } from "./api/session";
 import { Access } from "./pages/access/Access";
@@ -28,7 +28,8 @@ import { useStore } from "./store";
 import { toggleTheme } from "./theme";
 import { Icon, type IconName } from "./ui/icons";
 import { Message } from "./ui/Message";
-import { Empty, Failure, Note, PageHead } from "./ui/parts";
+import { Notices } from "./ui/Notices";
+import { Empty, Failure, PageHead } from "./ui/parts";
 
 const SECTIONS: [IconName, string][] = [
   ["overview", "Overview"],
@@ -91,28 +92,6 @@ function Shortfall() {
   );
 }
 
-function Doubts() {
-  const texts = useStore(doubts);
-  if (texts.length === 0) return null;
-  return (
-    <Note tone="warn">
-      <div class="row between">
-        <div>
-          <strong>Saved, but it may not do what you mean.</strong>
-          {texts.map((text) => (
-            <p key={text}>
-              <Message text={text} />
-            </p>
-          ))}
-        </div>
-        <button type="button" onClick={() => doubts.set([])}>
-          Dismiss
-        </button>
-      </div>
-    </Note>
-  );
-}
-
 export function Shell({ session }: { session: Session }): VNode {
   const [section = "overview", name] = useStore(route).path;
   const reachable = useStore(isReachable);
@@ -164,14 +143,16 @@ export function Shell({ session }: { session: Session }): VNode {
         </button>
       </div>
       <main ref={main} tabIndex={-1} class={reachable ? undefined : "stale"}>
-        {!reachable && (
-          <div class="note bad outage" role="alert">
-            <strong>The node does not respond.</strong> What you see may be out of date.
-            Reconnecting…
-          </div>
-        )}
-        {reachable && <Shortfall />}
-        <Doubts />
+        <div class="banners">
+          {!reachable && (
+            <div class="note bad outage" role="alert">
+              <strong>The node does not respond.</strong> What you see may be out of date.
+              Reconnecting…
+            </div>
+          )}
+          {reachable && <Shortfall />}
+          <Notices />
+        </div>
         <Page key={`${section}/${name}`} section={section} name={name} devices={session.devices} />
       </main>
     </div>

@@ -28,8 +28,8 @@ export const rejection = new Store("");
 /** Replaces the token of a single sign-on. Null for an API token. */
 export const renewer = new Store<{ renew(): Promise<void>; renewIfDue(): void } | null>(null);
 
-/** What the broker finds doubtful about the definition that was saved last. */
-export const doubts = new Store<string[]>([]);
+/** What the answer to the last change has added to its success. Notices shows it on each page. */
+export const notices = new Store<string[]>([]);
 
 type Query = Record<string, string | number | boolean | null | undefined>;
 
@@ -114,14 +114,30 @@ export function parseJson(text: string): unknown {
   );
 }
 
-/** A string or a Blob is sent as it is, so that the numbers in it keep their digits. */
+function noticesOf(answer: unknown): string[] {
+  const { warnings = [], missing = [] } = (answer ?? {}) as ClusterAnswer & { warnings?: string[] };
+  const unconfirmed = missing.map((node) => `Node ${node} has not confirmed the change.`);
+  const gap = gapOf(answer);
+  return [...warnings, ...(gap ? [gap] : unconfirmed)];
+}
+
+/** A string or a Blob is sent as it is, so that its numbers keep their digits. */
 export async function call<T>(method: string, url: string, body?: object | string): Promise<T> {
+  const answer = await callQuietly<T>(method, url, body);
+  if (method !== "GET") notices.set(noticesOf(answer));
+  return answer;
+}
+
+/** For a dry run, whose caller shows the warnings before anything is done. */
+export async function callQuietly<T>(
+  method: string,
+  url: string,
+  body?: object | string,
+): Promise<T> {
   const text = typeof body === "object" && !(body instanceof Blob) ? JSON.stringify(body) : body;
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   const response = await open(url, { method, body: text, signal }, "application/json");
-  const answer = parseJson(await response.text().catch(() => Promise.reject(unreachable())));
-  if (method === "PUT") doubts.set((answer as { warnings?: string[] }).warnings ?? []);
-  return answer as T;
+  return parseJson(await response.text().catch(() => Promise.reject(unreachable()))) as T;
 }
 
 /** Describes what an answer lacks. Returns undefined for a complete answer. */

@@ -112,6 +112,13 @@ export interface Action {
   clear: () => void;
 }
 
+let actionEndedAt = -Infinity;
+
+/** Returns true while the page draws the outcome of an action. */
+export function hasActionJustEnded(): boolean {
+  return performance.now() - actionEndedAt < 1000;
+}
+
 export function useAction(): Action {
   const [state, setState] = useState<{ busy: boolean; error?: Error }>({ busy: false });
   const isRunning = useRef(false);
@@ -125,6 +132,7 @@ export function useAction(): Action {
     } catch (thrown) {
       setState({ busy: false, error: asError(thrown) });
     }
+    actionEndedAt = performance.now();
     isRunning.current = false;
   };
   const clear = useCallback(() => setState(({ busy }) => ({ busy })), []);

@@ -1,7 +1,7 @@
 // The list of campaigns, and the form that starts one.
 import { Fragment, type VNode } from "preact";
 import { useState } from "preact/hooks";
-import { call, getOrNull, path, requireComplete } from "../api/client";
+import { call, callQuietly, getOrNull, path, requireComplete } from "../api/client";
 import { newId } from "../api/commands";
 import { suggestTags } from "../api/doubts";
 import { useAction, useDraft, useGet } from "../api/hooks";
@@ -162,11 +162,11 @@ function NewCampaign() {
           }
         : undefined,
     };
-    const post = (more: object) => {
+    const post = (send: typeof call, more: object) => {
       const fields = JSON.stringify({ ...plan, ...more }).slice(0, -1);
-      return call<DryRun>("POST", path("campaigns"), `${fields},"command":${command}}`);
+      return send<DryRun>("POST", path("campaigns"), `${fields},"command":${command}}`);
     };
-    const dryRun = requireComplete(await post({ dry_run: true }));
+    const dryRun = requireComplete(await post(callQuietly, { dry_run: true }));
     dryRun.warnings = await suggestTags(dryRun.warnings);
     if (dryRun.devices === 0) {
       const reasons = [...dryRun.warnings.map(sentence), leftOutText(dryRun)];
@@ -177,7 +177,7 @@ function NewCampaign() {
     }
     const start = () => {
       setAttemptedId(() => plan.id);
-      return post({ selection: dryRun.selection });
+      return post(call, { selection: dryRun.selection });
     };
     setPlanned({ dryRun, start });
   };

@@ -8,6 +8,7 @@ import { href } from "../router";
 import { ago, count, moment, number, words } from "./format";
 import { Message } from "./Message";
 import { useDeviceName } from "./names";
+import { useRevealOutcome } from "./reveal";
 
 export type Tone = "good" | "bad" | "warn" | "busy" | "plain";
 type Children = { children?: ComponentChildren };
@@ -24,7 +25,15 @@ export function toneOf(state: string): Tone {
   return (found?.[0] ?? "plain") as Tone;
 }
 
+/** A state that could not be read again loses its color. */
 export function Badge({ state, tone }: { state: string; tone?: Tone }): VNode {
+  if (useContext(LoadState).error) {
+    return (
+      <span class="badge plain" title="The last known state">
+        {words(state)}
+      </span>
+    );
+  }
   return <span class={`badge ${tone ?? toneOf(state)}`}>{words(state)}</span>;
 }
 
@@ -117,7 +126,11 @@ export function Empty({
 
 export function Note({ tone, children }: Children & { tone: Tone }): VNode {
   return (
-    <div class={`note ${tone}`} role={tone === "bad" ? "alert" : "status"}>
+    <div
+      ref={useRevealOutcome<HTMLDivElement>()}
+      class={`note ${tone}`}
+      role={tone === "bad" ? "alert" : "status"}
+    >
       {children}
     </div>
   );
