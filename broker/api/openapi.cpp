@@ -77,6 +77,16 @@ Json responses_of(const RouteRow& row) {
   return responses;
 }
 
+// Mirrors ApiGuard::authorize().
+Json allowed_limits_of(const RouteRow& row) {
+  Json limits = Json::array();
+  if (row.policy.suits_any_devices || row.names_device()) limits.push_back("devices");
+  if (row.role <= Role::viewer || row.policy.commands != CommandUse::none)
+    limits.push_back("commands");
+  if (row.policy.times != nullptr) limits.push_back("times");
+  return limits;
+}
+
 Json operation_of(const RouteRow& row) {
   const BytesView below = row.pattern.substr(row.pattern.find('/') + 1);
   Json operation{{"operationId", row.operation.id},
@@ -85,7 +95,11 @@ Json operation_of(const RouteRow& row) {
                  {"x-role", name_of(row.role)},
                  {"parameters", parameters_of(row)},
                  {"responses", responses_of(row)}};
-  if (row.role == Role::none) operation["security"] = Json::array();
+  if (row.role == Role::none) {
+    operation["security"] = Json::array();
+  } else {
+    operation["x-allowed-limits"] = allowed_limits_of(row);
+  }
   if (!row.operation.request.empty()) {
     operation["requestBody"] = {{"required", true}, {"content", content_of(row.operation.request)}};
   }
@@ -93,15 +107,17 @@ Json operation_of(const RouteRow& row) {
 }
 
 Bytes openapi_document(const std::string& version) {
-  Json document{{"openapi", "3.1.0"},
-                {"info",
-                 {{"title", "Naru"},
-                  {"version", version},
-                  {"description",
-                   "Times are Unix milliseconds. `x-role` is the lowest role that may call an "
-                   "operation. `x-event-data` is the data of a server-sent event, and "
-                   "`x-stream-payloads` has the payload of each built-in stream. A later release "
-                   "can add fields and enum values."}}}};
+  Json document{
+      {"openapi", "3.1.0"},
+      {"info",
+       {{"title", "Naru"},
+        {"version", version},
+        {"description",
+         "Times are Unix milliseconds. `x-role` is the lowest role that may call an "
+         "operation, and `x-allowed-limits` has the limits that the token may have: `devices`, "
+         "`commands` and `times`. `x-event-data` is the data of a server-sent event, and "
+         "`x-stream-payloads` has the payload of each built-in stream. A later release "
+         "can add fields and enum values."}}}};
   document["security"].push_back({{"bearer", Json::array()}});
   for (const RouteRow& row : route_table()) {
     if (row.role == Role::peer) continue;

@@ -214,6 +214,23 @@ def test_every_route_has_the_expected_role(broker):
             for method, operation in operations.items()} == ROUTES
 
 
+@pytest.mark.parametrize(("limit", "role", "fields"), [
+    ("devices", "admin", {"devices": "nobody"}),
+    ("commands", "commander", {"commands": ["lock"]}),
+    ("times", "viewer", {"from": "2020-01-01"}),
+])
+def test_the_document_names_the_limits_that_a_route_allows(broker, limit, role, fields):
+    api = client_of(broker, role, **fields)
+    paths = api.get("/v1/openapi.json").expect()["paths"]
+    for (method, pattern), needed in ROUTES.items():
+        if needed == "none" or RANKS.index(needed) > RANKS.index(role):
+            continue
+        response = api.request(method, path_of(pattern))
+        is_closed = response.status == 403 and re.search(b"can only|not about one", response.body)
+        assert (limit in paths[pattern][method.lower()]["x-allowed-limits"]) != bool(is_closed), (
+            method, pattern, response)
+
+
 def test_only_the_health_routes_need_no_credential(broker):
     anonymous = ApiClient(broker)
     for (method, pattern), role in ROUTES.items():
