@@ -18,6 +18,8 @@ namespace {
 constexpr std::size_t login_bytes_max = std::size_t{32} * 1'024;
 constexpr TokenBucket::Rate login_requests_per_second = 10;
 constexpr Millis provider_timeout{5'000};
+// A code or a refresh token is lost with the response. The dashboard waits 30 s in all.
+constexpr Millis exchange_timeout{20'000};
 constexpr std::uint64_t new_key_seconds = 12;  // KeySetFetcher asks at most every 10 s.
 
 Bytes random_word() { return encode_base64url(random_bytes(32)); }
@@ -35,6 +37,30 @@ HttpResponse refuse_login(const Error& error) {
 
 bool has_access(const Principal& principal) {
   return principal.role != Role::none && !principal.has_no_devices;
+}
+
+// Sends a GET if the form is empty. Errc::unavailable if there is no response.
+// NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine.
+awaitable<Result<HttpAnswer>> ask_provider(HttpCaller* caller, Bytes url, Bytes form,
+                                           Millis timeout) {
+  struct Exchange {
+    HttpAnswer answer;
+    std::atomic<bool> is_done{false};  // Set on the caller's thread, after `answer`.
+  };
+  const auto exchange = std::make_shared<Exchange>();
+  HttpQuestion question{std::move(url), std::move(form), timeout, [exchange](HttpAnswer answer) {
+                          exchange->answer = std::move(answer);
+                          exchange->is_done = true;
+                        }};
+  question.body_type = "application/x-www-form-urlencoded";
+  if (!caller->ask(std::move(question)))
+    co_return Error{Errc::unavailable, "too many logins are pending; try again"};
+  while (!exchange->is_done) {
+    co_await Patience::pause();
+  }
+  if (exchange->answer.status != 0) co_return std::move(exchange->answer);
+  co_return Error{Errc::unavailable,
+                  "the identity provider does not respond: " + exchange->answer.fault};
 }
 
 }  // namespace
@@ -85,33 +111,16 @@ HttpResponse StaffLogin::start(const HttpRequest& request, const ProviderMetadat
 }
 
 // NOLINTBEGIN(performance-unnecessary-value-param): coroutines.
-awaitable<Result<HttpAnswer>> StaffLogin::post_form(Bytes url, Bytes form) {
-  struct Exchange {
-    HttpAnswer answer;
-    std::atomic<bool> is_done{false};  // Set on the caller's thread, after `answer`.
-  };
-  const auto exchange = std::make_shared<Exchange>();
+awaitable<Result<HttpAnswer>> StaffLogin::post_form(Bytes url, Bytes form, Millis timeout) {
   form += '&' + encode_form({{"client_id", config_.oidc_client_id},
                              {"client_secret", config_.oidc_client_secret}});
-  HttpQuestion question{std::move(url), std::move(form), provider_timeout,
-                        [exchange](HttpAnswer answer) {
-                          exchange->answer = std::move(answer);
-                          exchange->is_done = true;
-                        }};
-  question.body_type = "application/x-www-form-urlencoded";
-  if (!caller_.ask(std::move(question)))
-    co_return Error{Errc::unavailable, "too many logins are pending; try again"};
-  while (!exchange->is_done) {
-    co_await Patience::pause();
-  }
-  if (exchange->answer.status != 0) co_return std::move(exchange->answer);
-  co_return Error{Errc::unavailable,
-                  "the identity provider does not respond: " + exchange->answer.fault};
+  return ask_provider(&caller_, std::move(url), std::move(form), timeout);
 }
 
 awaitable<Result<IssuedTokens>> StaffLogin::request_tokens(const ProviderMetadata* provider,
                                                            Bytes form) {
-  const Result<HttpAnswer> answer = co_await post_form(provider->token_endpoint, std::move(form));
+  const Result<HttpAnswer> answer =
+      co_await post_form(provider->token_endpoint, std::move(form), exchange_timeout);
   if (!answer) co_return answer.error();
   co_return parse_token_response(answer->status, answer->body);
 }
@@ -190,6 +199,12 @@ awaitable<HttpResponse> StaffLogin::refresh(const HttpRequest* request,
   JsonFields fields{request->body, "refresh_token", R"({"refresh_token":"..."})"};
   const Bytes token = required_text(fields, "refresh_token");
   if (const auto& error = fields.error()) co_return refuse(*error);
+  // A provider that hangs would use up the refresh token once it resumes, with nobody waiting for
+  // the next one. So the token goes only to a provider that has just responded.
+  Bytes discovery = discovery_url(config_.oidc_issuer);
+  const Result<HttpAnswer> probe =
+      co_await ask_provider(&caller_, std::move(discovery), Bytes{}, provider_timeout);
+  if (!probe) co_return refuse_login(probe.error());
   Bytes form = encode_form({{"grant_type", "refresh_token"}, {"refresh_token", token}});
   Result<IssuedTokens> tokens = co_await request_tokens(provider, std::move(form));
   if (!tokens) co_return refuse_login(tokens.error());
@@ -214,7 +229,7 @@ awaitable<bool> StaffLogin::revoke(const ProviderMetadata* provider, Bytes refre
   if (refresh_token.empty() || provider->revocation_endpoint.empty()) co_return false;
   Bytes form = encode_form({{"token", refresh_token}, {"token_type_hint", "refresh_token"}});
   const Result<HttpAnswer> answer =
-      co_await post_form(provider->revocation_endpoint, std::move(form));
+      co_await post_form(provider->revocation_endpoint, std::move(form), provider_timeout);
   if (answer && answer->status == 200) co_return true;
   log(Severity::warning, "login_not_revoked",
       {{"reason", answer ? "status " + std::to_string(answer->status) : answer.error().text}});

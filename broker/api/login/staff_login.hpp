@@ -52,7 +52,7 @@ class StaffLogin {
   awaitable<HttpResponse> end(const HttpRequest* request, const ProviderMetadata* provider);
 
   // Adds the client's id and secret to the form. Errc::unavailable if there is no response.
-  awaitable<Result<HttpAnswer>> post_form(Bytes url, Bytes form);
+  awaitable<Result<HttpAnswer>> post_form(Bytes url, Bytes form, Millis timeout);
   awaitable<Result<IssuedTokens>> request_tokens(const ProviderMetadata* provider, Bytes form);
   // Waits for the provider's keys if the token may be signed with a new one.
   awaitable<Result<Principal>> verify(Bytes token);
