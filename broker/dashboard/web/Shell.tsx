@@ -3,7 +3,7 @@ import type { VNode } from "preact";
 import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
 import { isReachable, path } from "./api/client";
 import { shortfalls, useGet } from "./api/hooks";
-import { logOut, may, type Session } from "./api/session";
+import { followLoginLink, logOut, may, type Session } from "./api/session";
 import { Access } from "./pages/access/Access";
 import { Alerts } from "./pages/alerts/Alerts";
 import { DefinitionPage } from "./pages/alerts/DefinitionPage";
@@ -23,7 +23,7 @@ import { SinkPage } from "./pages/pipeline/SinkPage";
 import { Streams } from "./pages/pipeline/Streams";
 import { Topics } from "./pages/topics/Topics";
 import { Zones } from "./pages/Zones";
-import { href, replaceAddress, route } from "./router";
+import { href, route } from "./router";
 import { useStore } from "./store";
 import { toggleTheme } from "./theme";
 import { Icon, type IconName } from "./ui/icons";
@@ -55,7 +55,7 @@ function Page({
   const [error] = useErrorBoundary() as [Error | undefined, unknown];
   if (error) return <Failure error={new Error(`This page could not be shown: ${error.message}`)} />;
   if (section === "fleet" && name) return <DevicePage id={name} />;
-  if (devices !== null) return <OpenDevice pattern={devices} />;
+  if (!may("listDevices")) return <OpenDevice pattern={devices ?? "*"} />;
   if (section === "overview") return <Overview />;
   if (section === "fleet") return <Fleet />;
   if (section === "zones") return <Zones />;
@@ -99,7 +99,7 @@ export function Shell({ session }: { session: Session }): VNode {
   useGet(path("identity"), 2000);
   const main = useRef<HTMLElement>(null);
   useEffect(() => {
-    if (section === "login") replaceAddress(href());
+    if (section === "login") followLoginLink();
     main.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
   }, [section, name]);
@@ -119,9 +119,7 @@ export function Shell({ session }: { session: Session }): VNode {
         <img src="icon.svg" alt="" /> Naru
       </a>
       <nav aria-label="Sections">
-        {SECTIONS.filter(
-          ([key]) => key === "fleet" || may(key === "access" ? "listTokens" : "getStatus"),
-        ).map(([key, label]) => (
+        {SECTIONS.filter(([key]) => key === "fleet" || may("listDevices")).map(([key, label]) => (
           <a key={key} href={href(key)} aria-current={key === current ? "page" : undefined}>
             <Icon name={key} /> <span>{label}</span>
             {key === "alerts" && <NewAlertCount />}

@@ -7,6 +7,7 @@ const LOGIN = "naru.login";
 const ATTEMPT = "naru.attempt";
 const ASK_AGAIN = "naru.ask-again";
 const RETRY_MS = 10_000;
+const HANDOVER_MS = 1000;
 
 /** The identity provider, or an empty string without single sign-on. */
 export const issuer =
@@ -36,10 +37,7 @@ interface Attempt {
 }
 
 /** A duplicated tab has a copy of the login, whose refresh token another tab may use up or end. */
-interface News {
-  replaces: string;
-  grant?: Grant;
-}
+type News = { replaces: string } & ({ grant: Grant } | { reason: string });
 const tabs = new BroadcastChannel(LOGIN);
 
 function read<T>(storage: Storage, key: string): T | null {
@@ -168,10 +166,19 @@ export function resumeLogin(onNewRole: () => void): void {
     token.set(next.token);
     if (hasNewRole) onNewRole();
   };
-  // Browsers have locks only on https and on loopback.
-  const exchangeAlone = async () => {
-    await ("locks" in navigator ? navigator.locks.request(LOGIN, exchange) : exchange());
-  };
+  // Browsers have locks only on https and on loopback. A tab that waits for the lock could get it
+  // before the new refresh token, and would end the login by using the old one. So the lock is held
+  // a little longer than the exchange takes.
+  const exchangeAlone = () =>
+    "locks" in navigator
+      ? new Promise<void>((resolve, reject) => {
+          const hold = async () => {
+            await exchange().then(resolve, reject);
+            await new Promise((release) => setTimeout(release, HANDOVER_MS));
+          };
+          navigator.locks.request(LOGIN, hold).catch(reject);
+        })
+      : exchange();
   const renew = () => (pending ??= exchangeAlone().finally(() => (pending = undefined)));
   const own = {
     renew,
@@ -201,17 +208,18 @@ async function endToken(bearer: string, refresh_token?: string): Promise<string>
 }
 
 /**
- * Forgets the login of this tab, if it is one, and ends it at the broker and the provider. Returns
- * why a token of it is still valid, or an empty string.
+ * Forgets the stored login, if there is one, and ends it at the broker and the provider. Duplicated
+ * tabs show `reason`. Returns why a token of it is still valid, or an empty string.
  */
-export async function endLogin(): Promise<string> {
-  const storage = renewer.value && storageOfLogin();
+export async function endLogin(reason: string): Promise<string> {
+  const storage = storageOfLogin();
   renewer.set(null);
   if (!storage) return "";
   const login = read<StoredLogin>(storage, LOGIN);
   storage.removeItem(LOGIN);
   if (!login) return "";
-  if (login.refresh_token) tabs.postMessage({ replaces: login.refresh_token } satisfies News);
+  if (login.refresh_token)
+    tabs.postMessage({ replaces: login.refresh_token, reason } satisfies News);
   const earlier = (login.issued ?? []).filter(
     (each) => each.token !== login.token && each.until > Date.now(),
   );
@@ -222,15 +230,15 @@ export async function endLogin(): Promise<string> {
   return faults.find(Boolean) ?? "";
 }
 
-tabs.onmessage = ({ data: { replaces, grant } }: MessageEvent<News>) => {
-  if (read<StoredLogin>(sessionStorage, LOGIN)?.refresh_token !== replaces) return;
-  if (grant) store(sessionStorage, grant);
-  else rejection.set("You have logged out in another tab.");
+tabs.onmessage = ({ data }: MessageEvent<News>) => {
+  if (read<StoredLogin>(sessionStorage, LOGIN)?.refresh_token !== data.replaces) return;
+  if ("grant" in data) store(sessionStorage, data.grant);
+  else rejection.set(data.reason);
 };
 
 addEventListener("storage", (event) => {
   if (event.key === LOGIN && renewer.value && !storageOfLogin()) {
-    rejection.set("You have logged out in another tab.");
+    rejection.set("Your login has ended in another tab. Sign in again.");
   }
 });
 

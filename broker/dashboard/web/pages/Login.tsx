@@ -107,7 +107,10 @@ function findKnownLogin(): { key: string; run: () => Promise<void> } | null {
 
 export function Login(): VNode {
   const [isFinishing, setFinishing] = useState(isBackFromProvider);
-  const [known, setKnown] = useState(() => (isFinishing ? null : findKnownLogin()));
+  // A login that has just ended must not give way to another one that the browser has stored.
+  const [known, setKnown] = useState(() =>
+    isFinishing || rejection.value ? null : findKnownLogin(),
+  );
   const [refusal, setRefusal] = useState<Error>();
   const reason = useStore(rejection);
   const isLink = useStore(route).path[0] === "login";
