@@ -1,5 +1,5 @@
 // The collections of named definitions: alerts, trips and zones.
-import { linesOf } from "../ui/format";
+import { linesOf, shorten } from "../ui/format";
 import { call, get, getOrNull, path } from "./client";
 import type { JsonObject } from "./types";
 
@@ -66,9 +66,8 @@ export async function mergeEdits(
     const [before, ours, theirs] = [base, edited, merged].map((each) => linesOf(each[key]));
     if (ours === before || ours === theirs) continue;
     if (theirs !== before) {
-      throw new Error(
-        `Nothing was saved, because someone has changed '${key}' too. Reload the page.`,
-      );
+      const change = theirs ? `changed '${key}' to '${shorten(theirs, 80)}'` : `removed '${key}'`;
+      throw new Error(`Nothing was saved, because someone has ${change}. Reload the page.`);
     }
     const value = edited[key];
     if (value === undefined) delete merged[key];
@@ -77,8 +76,10 @@ export async function mergeEdits(
   return [merged, current.version];
 }
 
-/** Applies the edits to the definition as it is now, so that a colleague's changes stay. */
-export async function editDefinition(url: string, edits: Record<string, string>): Promise<void> {
-  const current = await readDefinition(url);
-  await putDefinition(url, withOptions(current, edits), current.version);
+/** The texts of a form when it was opened, and now. An empty text stands for no option. */
+export type Edit = Record<"loaded" | "edited", Record<string, string>>;
+
+/** Saves what mergeEdits() makes of the edit. */
+export async function editDefinition(url: string, { loaded, edited }: Edit): Promise<void> {
+  await putDefinition(url, ...(await mergeEdits(url, loaded, withOptions({}, edited))));
 }

@@ -1,5 +1,6 @@
 // A button that opens a small form in a dialog.
 import type { VNode } from "preact";
+import type { Edit } from "../api/definitions";
 import { fieldsOf, useFields, type Fields } from "../api/hooks";
 import { useRemembered } from "../drafts";
 import { ConfirmDialog, Field, type WHOLE_NUMBER } from "./forms";
@@ -25,8 +26,8 @@ interface Props {
   verb: string;
   inputs: Input[];
   initial?: Values;
-  /** Gets every input, also the empty ones, and then those that the user has changed. */
-  save: (values: Values, edits: Values) => Promise<unknown>;
+  /** Gets every input, also the empty ones. Pass `edit` to editDefinition(). */
+  save: (values: Values, edit: Edit) => Promise<unknown>;
 }
 
 function Dialog(props: Props & { first: Values; draft: Fields<Values>; onClose: () => void }) {
@@ -38,14 +39,13 @@ function Dialog(props: Props & { first: Values; draft: Fields<Values>; onClose: 
     const text = values[key] ?? "";
     return [key, type === "password" ? text : text.trim()];
   };
-  const entries = inputs.map(valueOf);
-  const edits = entries.filter(([key, text]) => text !== first[key]);
+  const edited = Object.fromEntries(inputs.map(valueOf));
   return (
     <ConfirmDialog
       title={title}
       verb="Save"
       isIncomplete={isIncomplete}
-      work={() => save(Object.fromEntries(entries), Object.fromEntries(edits))}
+      work={() => save(edited, { loaded: first, edited })}
       onClose={onClose}
     >
       <div class="stack">

@@ -3,6 +3,7 @@ import type { ComponentChildren, VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useAction } from "../api/hooks";
 import { useRemembered } from "../drafts";
+import { findLabel, Labels } from "./labels";
 import { Empty, Failure, Note } from "./parts";
 
 type Children = { children?: ComponentChildren };
@@ -20,13 +21,16 @@ export const DECIMAL_NUMBER = {
 };
 
 export function Form({ onSubmit, children }: Children & { onSubmit: () => void }): VNode {
+  const form = useRef<HTMLFormElement>(null);
   const submit = (event: Event) => {
     event.preventDefault();
     onSubmit();
   };
   return (
-    <form class="stack" onSubmit={submit} autocomplete="off" spellcheck={false}>
-      {children}
+    <form ref={form} class="stack" onSubmit={submit} autocomplete="off" spellcheck={false}>
+      <Labels.Provider value={(field) => findLabel(form.current, field)}>
+        {children}
+      </Labels.Provider>
     </form>
   );
 }
@@ -119,7 +123,9 @@ export function ConfirmDialog(props: Confirmation & { onClose: () => void }): VN
         <div onInput={action.clear} onKeyDown={onKeyDown}>
           {props.children}
         </div>
-        <Failure error={action.error} />
+        <Labels.Provider value={(field) => findLabel(dialog.current, field)}>
+          <Failure error={action.error} />
+        </Labels.Provider>
         <div class="row end">
           <button type="button" onClick={close}>
             Back
