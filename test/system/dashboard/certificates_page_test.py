@@ -18,7 +18,7 @@ def test_expiring_certificates_are_listed_and_can_be_revoked(start_broker, open_
         tab = open_tab(broker).log_in()
         tab.page.get_by_role("link", name="1 certificate").click()
         rows = tab.card("Expiring and not renewed").locator("tbody tr")
-        expect(rows).to_contain_text(["soonin 3 days"])
+        expect(rows).to_contain_text(["soonvalidin 3 days"])
         tab.button("90 days").click()
         expect(rows).to_contain_text(["soon", "later (claim)"])
         tab.screenshot("certificates")

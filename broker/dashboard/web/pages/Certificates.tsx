@@ -1,12 +1,13 @@
 // The certificates of the device CA, soonest expiry first.
 import type { VNode } from "preact";
 import { call, path } from "../api/client";
-import { useGet, useLaneCheck } from "../api/hooks";
+import { useFields, useGet, useLaneCheck } from "../api/hooks";
 import { may } from "../api/session";
 import type { Certificate, CertificatePage } from "../api/types";
 import { href, useParameter } from "../router";
+import { Cell } from "../ui/Cell";
 import { count, moment, roughDuration } from "../ui/format";
-import { Choice, ConfirmButton, usePager } from "../ui/forms";
+import { Choice, ConfirmButton, Field, FilterForm, usePager } from "../ui/forms";
 import { Badge, Card, DeviceLink, Empty, Note, PageHead, Table, When } from "../ui/parts";
 
 const DAY_S = 86_400;
@@ -26,23 +27,50 @@ function Row({ certificate, reload }: { certificate: Certificate; reload: () => 
     <tr>
       <td>{claim ? <span class="name">{name} (claim)</span> : <DeviceLink id={name} />}</td>
       <td>
-        <Expiry at={certificate.expires_at} />
-      </td>
-      <td>
         <Badge state={state} tone={state === "valid" ? "good" : "bad"} />
       </td>
-      <td>{template ?? <span class="muted">none</span>}</td>
-      <td class="mono" title={id}>
-        {id.slice(0, 12)}
-      </td>
-      <td>
+      <Cell label="Expires">
+        <Expiry at={certificate.expires_at} />
+      </Cell>
+      <Cell label="Template">{template ?? <span class="muted">none</span>}</Cell>
+      <Cell label="Fingerprint">
+        <span class="mono" title={id}>
+          {id.slice(0, 12)}
+        </span>
+      </Cell>
+      <td class="number">
         {state === "valid" && may("revokeCertificates") && (
-          <ConfirmButton title={`Revoke ${name}?`} verb="Revoke" work={revoke}>
+          <ConfirmButton title={`Revoke ${name}?`} verb="Revoke" isDestructive work={revoke}>
             All its certificates stop working, and it is disconnected. This cannot be undone.
           </ConfirmButton>
         )}
       </td>
     </tr>
+  );
+}
+
+export function CertificateTable(props: {
+  certificates: Certificate[];
+  reload: () => void;
+}): VNode {
+  return (
+    <Table wraps columns={["Name", "State", "Expires", "Template", "Fingerprint", "Action>"]}>
+      {props.certificates.map((each) => (
+        <Row key={each.id} certificate={each} reload={props.reload} />
+      ))}
+    </Table>
+  );
+}
+
+function NameFilter({ name, set }: { name: string; set: (name: string) => void }) {
+  const { values, bind } = useFields({ name });
+  const typed = values.name.trim();
+  return (
+    <FilterForm isApplied={typed === name} apply={() => set(typed)}>
+      <Field label="Device or claim">
+        <input placeholder="its whole name" {...bind("name")} />
+      </Field>
+    </FilterForm>
   );
 }
 
@@ -64,9 +92,15 @@ export function ExpiryNote(): VNode | null {
 
 export function Certificates(): VNode {
   const [days, setDays] = useParameter("days", String(SOON_DAYS));
-  const pager = usePager("certificates", days);
-  const within = days === "all" ? undefined : (Number(days) || SOON_DAYS) * DAY_S;
-  const query = { expires_within_s: within, limit: 50, after: pager.after };
+  const [name, setName] = useParameter("name");
+  const pager = usePager("certificates", JSON.stringify([days, name]));
+  const within = name || days === "all" ? undefined : (Number(days) || SOON_DAYS) * DAY_S;
+  const query = { name, expires_within_s: within, limit: 50, after: pager.after };
+  const [title, nothing] = name
+    ? [`Certificates of ${name}`, "No certificate has exactly this name"]
+    : within
+      ? ["Expiring and not renewed", "No certificate expires in this time"]
+      : ["All certificates", "No certificates yet"];
   const page = useGet<CertificatePage>(path(["ca", "certificates"], query), 5000);
   const { gap } = useLaneCheck();
   const ranges: [string, string][] = [
@@ -80,27 +114,22 @@ export function Certificates(): VNode {
         Run <code>naru ca init</code> and set <code>device_ca</code>.
       </Empty>
     ) : (
-      pager.empty(
-        <Empty title={within ? "No certificate expires in this time" : "No certificates yet"} />,
-      )
+      pager.empty(<Empty title={nothing} />)
     );
   return (
     <>
       <PageHead title="Certificates" parent={["Fleet", href("fleet")]}>
-        <Choice label="Expiring within" options={ranges} value={days} set={setDays} />
+        {!name && <Choice label="Expiring within" options={ranges} value={days} set={setDays} />}
       </PageHead>
-      <Card title={within ? "Expiring and not renewed" : "All certificates"} flush>
+      <NameFilter key={name} name={name} set={setName} />
+      <Card title={title} flush>
         <When of={{ ...page, gap }}>
           {(data) => (
             <>
               {data.certificates.length === 0 ? (
                 empty(data)
               ) : (
-                <Table columns={["Name", "Expires", "State", "Template", "Fingerprint", "Action"]}>
-                  {data.certificates.map((each) => (
-                    <Row key={each.id} certificate={each} reload={page.reload} />
-                  ))}
-                </Table>
+                <CertificateTable certificates={data.certificates} reload={page.reload} />
               )}
               {pager.controls(data.next)}
             </>

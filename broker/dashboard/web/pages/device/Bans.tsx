@@ -2,23 +2,18 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { call, get, path } from "../../api/client";
-import { useFields, usePoll, type Loaded } from "../../api/hooks";
+import { usePoll, type Loaded } from "../../api/hooks";
 import { may } from "../../api/session";
-import type { ClusterAnswer, Device } from "../../api/types";
-import { count, moment } from "../../ui/format";
-import { ConfirmButton, ConfirmDialog, Field } from "../../ui/forms";
+import type { Device, Schema } from "../../api/types";
+import { clock, count, moment } from "../../ui/format";
+import { Check, ConfirmButton, ConfirmDialog, Field } from "../../ui/forms";
 import { Lifetime } from "../../ui/Lifetime";
 import { Message } from "../../ui/Message";
 import { Note } from "../../ui/parts";
 
 const DEFAULT_LIFETIME_S = 3600;
 
-interface Ban {
-  kind: string;
-  value: string;
-  reason_text: string | null;
-  expires_at: number | null;
-}
+type Ban = Schema<"Ban">;
 
 export interface Bans {
   bans: Ban[];
@@ -29,8 +24,8 @@ export interface Bans {
 /** No route returns one ban, so this reads the sorted list from just before the value. */
 async function findBan(kind: string, value: string): Promise<Ban[]> {
   const prefix = `${kind}/${[...value].slice(0, -1).join("")}`;
-  for (let after: string | null | undefined = prefix; after?.startsWith(prefix);) {
-    const page: { bans: Ban[]; next?: string | null } = await get(path("bans", { after }));
+  for (let after: string | undefined = prefix; after?.startsWith(prefix);) {
+    const page: Schema<"Bans"> = await get(path("bans", { after }));
     const found = page.bans.filter((ban) => ban.kind === kind && ban.value === value);
     if (found.length > 0) return found;
     after = page.next;
@@ -39,39 +34,49 @@ async function findBan(kind: string, value: string): Promise<Ban[]> {
 }
 
 async function loadBans(id: string, user?: string | null): Promise<Bans> {
-  if (!may("listBans")) return { bans: [], ...(await get<object>(path(["clients", id, "ban"]))) };
+  if (!may("listBans"))
+    return { bans: [], ...(await get<Schema<"ClientBan">>(path(["clients", id, "ban"]))) };
   const found = await Promise.all([findBan("client", id), user ? findBan("user", user) : []]);
   return { bans: found.flat() };
 }
 
 export function useBans(id: string, user?: string | null): Loaded<Bans> {
-  return usePoll<Bans>(JSON.stringify([id, user]), () => loadBans(id, user), 5000);
+  const key = may("getClientBan") ? JSON.stringify([id, user]) : null;
+  return usePoll<Bans>(key, () => loadBans(id, user), 5000);
 }
 
 /** Returns a sentence about the ban that keeps the device from connecting, if it has one. */
 export function describeBan(data?: Bans): string | undefined {
   const [ban] = data?.bans ?? [];
   if (!ban) return data?.explain ?? undefined;
-  const subject = ban.kind === "client" ? "client id" : "user";
-  return `It cannot connect, because its ${subject} is banned until ${endOf(ban)}.`;
+  return `It cannot connect, because its ${nounOf(ban)} is banned until ${endOf(ban)}.`;
+}
+
+export function nounOf({ kind }: Ban): string {
+  return kind === "client" ? "client id" : kind;
 }
 
 function endOf({ expires_at }: Ban): string {
   return expires_at ? moment(expires_at) : "the ban is removed";
 }
 
-function describeMissing({ missing = [] }: ClusterAnswer): string {
-  return missing.length > 0 ? ` Node ${missing.join(", ")} has not confirmed the change.` : "";
+/** Gets a sentence that reports the change. It is true only while `ban`, if any, is in force. */
+type OnDone = (outcome: string, ban?: Ban) => void;
+
+export function RemoveBan({ ban, onDone }: { ban: Ban; onDone: OnDone }): VNode {
+  const remove = async () => {
+    await call("DELETE", path(["bans", ban.kind, ban.value]));
+    onDone(`The ban was removed at ${clock(Date.now())}.`);
+  };
+  return (
+    <ConfirmButton title="Remove this ban?" verb="Remove ban" work={remove}>
+      {ban.kind === "client" ? "The client" : `Every client of the ${ban.kind}`}{" "}
+      <code>{ban.value}</code> can then connect, unless another ban matches it.
+    </ConfirmButton>
+  );
 }
 
-/** Gets a sentence that reports the change. */
-type OnDone = (outcome: string) => void;
-
 export function BanNotes({ data, onDone }: { data?: Bans; onDone: OnDone }): VNode {
-  const remove = async ({ kind, value }: Ban) => {
-    const answer = await call<ClusterAnswer>("DELETE", path(["bans", kind, value]));
-    onDone("The ban is removed." + describeMissing(answer));
-  };
   return (
     <>
       {data?.explain && (
@@ -84,22 +89,21 @@ export function BanNotes({ data, onDone }: { data?: Bans; onDone: OnDone }): VNo
           <div class="row between">
             <div>
               <strong>
-                {ban.kind === "client" ? "The client id" : "The user"} <bdi>{ban.value}</bdi> is
-                banned
+                The {nounOf(ban)} <bdi>{ban.value}</bdi> is banned
               </strong>{" "}
               until {endOf(ban)}.
+              {ban.only_user && (
+                <p>
+                  The ban applies only to the user <bdi>{ban.only_user}</bdi>.
+                </p>
+              )}
               {ban.reason_text && (
                 <p>
                   Reason: <bdi>{ban.reason_text}</bdi>
                 </p>
               )}
             </div>
-            {may("deleteBan") && (
-              <ConfirmButton title="Remove this ban?" verb="Remove ban" work={() => remove(ban)}>
-                {ban.kind === "client" ? "The client" : "Every client of the user"}{" "}
-                <code>{ban.value}</code> can then connect, unless another ban matches it.
-              </ConfirmButton>
-            )}
+            {may("deleteBan") && <RemoveBan ban={ban} onDone={onDone} />}
           </div>
         </Note>
       ))}
@@ -107,9 +111,15 @@ export function BanNotes({ data, onDone }: { data?: Bans; onDone: OnDone }): VNo
   );
 }
 
+/** Returns 0 for a ban without an end. */
+function secondsLeft({ expires_at }: Ban): number {
+  return expires_at ? Math.max(1, Math.round((expires_at - Date.now()) / 1000)) : 0;
+}
+
 export function BanDialog(props: {
   id: string;
   device?: Device;
+  /** Missing while they are unknown. */
   bans?: Ban[];
   onDone: OnDone;
   onClose: () => void;
@@ -117,23 +127,27 @@ export function BanDialog(props: {
   const { id, device } = props;
   const earlier = props.bans?.find(({ kind }) => kind === "client");
   const [seconds, setSeconds] = useState(DEFAULT_LIFETIME_S);
-  const { values, bind } = useFields({ reason_text: earlier?.reason_text ?? "" });
+  const [keepsEnd, setKeepsEnd] = useState(true);
+  const [typedReason, setReason] = useState<string>();
+  const reason = typedReason ?? earlier?.reason_text ?? "";
+  const kept = keepsEnd ? earlier : undefined;
   const ban = async () => {
-    const answer = await call<ClusterAnswer & { connections: number; uncounted?: number[] }>(
-      "PUT",
-      path(["bans", "client", id]),
-      { reason_text: values.reason_text.trim() || undefined, expires_s: seconds || undefined },
-    );
+    const expires_s = kept ? secondsLeft(kept) : seconds;
+    const answer = await call<Ban>("PUT", path(["bans", "client", id]), {
+      reason_text: reason.trim() || undefined,
+      expires_s: expires_s || undefined,
+    });
     const ended = answer.uncounted?.length
       ? ""
-      : ` It ended ${count(answer.connections, "connection")}.`;
-    props.onDone("The ban is stored." + ended + describeMissing(answer));
+      : ` It ended ${count(answer.connections ?? 0, "connection")}.`;
+    props.onDone("The ban is stored." + ended, answer);
   };
   return (
     <ConfirmDialog
       title="Ban this client?"
       verb="Ban"
       isDestructive
+      isIncomplete={!props.bans}
       work={ban}
       onClose={props.onClose}
     >
@@ -149,14 +163,30 @@ export function BanDialog(props: {
             stops its reports.
           </Note>
         )}
-        <Lifetime
-          label="Ends after (empty for never)"
-          seconds={seconds}
-          set={setSeconds}
-          optional
-        />
+        {earlier && (
+          <Check
+            label={`Keep its end: ${earlier.expires_at ? moment(earlier.expires_at) : "never"}`}
+            on={keepsEnd}
+            set={setKeepsEnd}
+          />
+        )}
+        {!kept && (
+          <Lifetime
+            name="expires_s"
+            label="Ends after (empty for never)"
+            seconds={seconds}
+            set={setSeconds}
+            optional
+          />
+        )}
         <Field label="Reason" hint="Optional. The client is not told.">
-          <input autocomplete="off" maxLength={200} {...bind("reason_text")} />
+          <input
+            autocomplete="off"
+            maxLength={200}
+            name="reason_text"
+            value={reason}
+            onInput={(event) => setReason(event.currentTarget.value)}
+          />
         </Field>
       </div>
     </ConfirmDialog>

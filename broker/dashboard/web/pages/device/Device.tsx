@@ -2,16 +2,22 @@ import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { getOrNull, path } from "../../api/client";
 import { usePoll } from "../../api/hooks";
-import { may } from "../../api/session";
+import { isPresentGranted, may, session } from "../../api/session";
 import type { Device, DeviceState, TrafficCounts } from "../../api/types";
 import { useParameter } from "../../router";
 import { Store } from "../../store";
 import { bytes, count, moment, words } from "../../ui/format";
-import { Card, DeviceLink, Empty, Facts, Time, When } from "../../ui/parts";
+import { Card, DeviceLink, Empty, Facts, Note, Time, When } from "../../ui/parts";
 import { OpenAlerts } from "../alerts/OpenAlerts";
 import { Events, Trips } from "./Activity";
 import { describeBan, useBans } from "./Bans";
 import { Delivery } from "./Delivery";
+import {
+  CertificateNote,
+  describeInvalid,
+  DeviceCertificates,
+  useCertificates,
+} from "./DeviceCertificates";
 import { DeviceCommands } from "./DeviceCommands";
 import { DeviceTags } from "./DeviceTags";
 import { Distance } from "./Distance";
@@ -27,12 +33,29 @@ import { Summary } from "./Summary";
 import { Flapping, LastRefusal, NearDevices } from "./Trouble";
 import "./Device.css";
 
-async function load(id: string): Promise<{ device: Device; state: DeviceState } | null> {
+/** `device` is missing outside the token's range of time. */
+async function load(id: string): Promise<{ device?: Device; state: DeviceState } | null> {
   const [device, state] = await Promise.all([
-    getOrNull<Device>(path(["devices", id])),
+    may("getDevice") ? getOrNull<Device>(path(["devices", id])) : undefined,
     getOrNull<DeviceState>(path(["devices", id, "state"])),
   ]);
-  return device && state && { device, state };
+  return device === null ? null : state && { device, state };
+}
+
+/** Outside the token's range of time, the broker would refuse a range that ends now. */
+function firstRange(): string {
+  const { from = 0, to = from + 86_400_000 } = session.value ?? {};
+  return isPresentGranted() ? DEFAULT_RANGE : `${from}-${to}`;
+}
+
+function GrantedTimes() {
+  const { from, to } = session.value ?? {};
+  if (!from) return null;
+  return (
+    <Note tone="plain">
+      Your token shows only data from {moment(from)} {to ? `until ${moment(to)}` : "on"}.
+    </Note>
+  );
 }
 
 function trafficText(counts?: TrafficCounts): string | null {
@@ -65,8 +88,10 @@ function Connection({ device }: { device: Device }) {
   );
 }
 
-function Details({ device, state, ban }: { device: Device; state: DeviceState; ban?: string }) {
-  const [range, setRange] = useParameter("range", DEFAULT_RANGE);
+/** `obstacle` says what keeps the device from connecting. */
+function Details(props: { id: string; device?: Device; state: DeviceState; obstacle?: string }) {
+  const { id, device, state, obstacle } = props;
+  const [range, setRange] = useParameter("range", firstRange());
   const [chosenTrip, setTrip] = useParameter("trip");
   const [trip = "", counted = trip] = chosenTrip.split("_");
   const chooseRange = (chosen: string) => {
@@ -77,7 +102,7 @@ function Details({ device, state, ban }: { device: Device; state: DeviceState; b
   const cursor = useMemo(() => new Store<number | null>(null), [trip, range]);
   return (
     <>
-      <Summary device={device} state={state} />
+      {device && <Summary device={device} state={state} />}
       <div class="row">
         <RangePicker range={range} set={chooseRange} />
         {trip && (
@@ -93,28 +118,33 @@ function Details({ device, state, ban }: { device: Device; state: DeviceState; b
         )}
       </div>
       <div class="columns device">
-        <Location device={device} state={state} range={trip || range} cursor={cursor} />
+        <Location
+          device={device ?? ({ id, connected: false } as Device)}
+          state={state}
+          range={trip || range}
+          cursor={cursor}
+        />
         <DeviceCommands
-          id={device.id}
-          usual={device.mapped_commands}
-          ban={device.connected ? undefined : ban}
+          id={id}
+          usual={device?.mapped_commands}
+          ban={device?.connected ? undefined : obstacle}
         />
       </div>
-      <Signals id={device.id} range={trip || range} state={state} cursor={cursor} />
-      <OpenAlerts limit={10} device={device.id} />
-      <OpenTrips id={device.id} />
-      <Distance id={device.id} range={counted || range} />
+      <Signals id={id} range={trip || range} state={state} cursor={cursor} />
+      {may("listOpenAlerts") && <OpenAlerts limit={10} device={id} />}
+      {may("listOpenTrips") && <OpenTrips id={id} />}
+      <Distance id={id} range={counted || range} />
       <div class="columns activity">
-        <Trips id={device.id} range={range} chosen={chosenTrip} choose={setTrip} />
-        <Events id={device.id} range={range} />
+        <Trips id={id} range={range} chosen={chosenTrip} choose={setTrip} />
+        <Events id={id} range={range} />
       </div>
       <div class="columns">
-        <State id={device.id} state={state} />
+        <State id={id} state={state} />
         <div class="stack">
-          <Connection device={device} />
-          <DeviceTags id={device.id} />
-          <Delivery id={device.id} />
-          {may("readStream") && <Presence id={device.id} />}
+          {device && <Connection device={device} />}
+          {may("getTags") && <DeviceTags id={id} />}
+          {may("getClient") && <Delivery id={id} />}
+          {may("readStream") && <Presence id={id} />}
         </div>
       </div>
     </>
@@ -128,6 +158,8 @@ export function DevicePage({ id }: { id: string }): VNode {
   const erasure = erasures.at(-1);
   const device = loaded.data?.device;
   const bans = useBans(id, device?.identity);
+  const certificates = useCertificates(id, device?.identity);
+  const obstacle = describeBan(bans.data) ?? describeInvalid(certificates.data);
   return (
     <>
       <Head
@@ -137,12 +169,14 @@ export function DevicePage({ id }: { id: string }): VNode {
         onErased={(next) => setErasures([...erasures, next])}
       />
       {erasure && <ErasureResult {...erasure} />}
+      <GrantedTimes />
+      {!device?.connected && <CertificateNote of={certificates.data} />}
       <Flapping id={id} />
       <LastRefusal id={id} device={device} />
       <When of={loaded}>
         {(data) =>
           data ? (
-            <Details key={erasures.length} {...data} ban={describeBan(bans.data)} />
+            <Details key={erasures.length} id={id} {...data} obstacle={obstacle} />
           ) : (
             <>
               <Empty title="Unknown device">It has never connected, or has been forgotten.</Empty>
@@ -151,6 +185,7 @@ export function DevicePage({ id }: { id: string }): VNode {
           )
         }
       </When>
+      <DeviceCertificates of={certificates} />
     </>
   );
 }

@@ -3,8 +3,8 @@ import type { VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
 import { call, path } from "../../api/client";
 import type { Loaded } from "../../api/hooks";
-import { may, session } from "../../api/session";
-import type { Device } from "../../api/types";
+import { may } from "../../api/session";
+import type { Device, Schema } from "../../api/types";
 import { lastAddress } from "../../router";
 import { clock } from "../../ui/format";
 import { ConfirmDialog } from "../../ui/forms";
@@ -58,21 +58,20 @@ export function Head(props: {
   const plate = findTag(device?.tags ?? {}, "plate");
   const [dialog, setDialog] = useState<"disconnect" | "ban" | "erase">();
   const [isTracing, setTracing] = useState(false);
-  const [outcome, setOutcome] = useState("");
+  const [outcome, setOutcome] = useState<{ text: string; ban?: Schema<"Ban"> }>();
+  const isOutcomeTrue =
+    !outcome?.ban || bans.data?.bans.some((ban) => ban.created_at === outcome.ban?.created_at);
   const top = useRef<HTMLDivElement>(null);
   // For a control that disappears with its own action.
   const focusMenu = () => top.current?.querySelector("button")?.focus();
   const onClose = () => setDialog(undefined);
-  const onDone = (text: string) => {
-    setOutcome(text);
+  const onDone = (text: string, ban?: Schema<"Ban">) => {
+    setOutcome({ text, ban });
     bans.reload();
   };
   const isClient = device?.protocol !== "lorawan";
   const items = [
-    // The routes of traces refuse a token with a device pattern.
-    isClient &&
-      may("startTrace") &&
-      session.value?.devices === null && { label: "Trace", choose: () => setTracing(true) },
+    isClient && may("startTrace") && { label: "Trace", choose: () => setTracing(true) },
     isClient &&
       may("disconnectClient") && {
         label: "Disconnect",
@@ -105,7 +104,7 @@ export function Head(props: {
           <Menu label="Actions" items={items.filter((item) => item !== false)} />
         </PageHead>
       </div>
-      {outcome && <Note tone="plain">{outcome}</Note>}
+      {outcome && isOutcomeTrue && <Note tone="plain">{outcome.text}</Note>}
       <BanNotes
         data={bans.data}
         onDone={(text) => {

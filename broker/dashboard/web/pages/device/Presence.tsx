@@ -1,18 +1,13 @@
 import type { VNode } from "preact";
 import { call, get, path } from "../../api/client";
 import { usePoll } from "../../api/hooks";
-import type { RecordPage, Stream } from "../../api/types";
+import type { RecordPage, Schema } from "../../api/types";
 import { moment, words } from "../../ui/format";
 import { Badge, Card, Empty, Table, When } from "../../ui/parts";
 
 const SHOWN_MAX = 20;
 
-interface PresenceEvent {
-  event: string;
-  at: number;
-  address: string | null;
-  reason?: string;
-}
+type PresenceEvent = Schema<"PresenceEvent">;
 
 interface Log {
   stream: string;
@@ -23,7 +18,7 @@ interface Log {
 
 async function begin(): Promise<Log> {
   // An incomplete answer has all the names too.
-  const { streams } = await call<{ streams: Stream[] }>("GET", path("streams"));
+  const { streams } = await call<Schema<"Streams">>("GET", path("streams"));
   // The built-in stream has this name if a rule writes to `presence`.
   const stream = streams.find(({ name }) => name === "naru-presence")?.name ?? "presence";
   return { stream, cursor: "earliest", more: true, events: [] };

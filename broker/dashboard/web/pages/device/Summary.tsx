@@ -2,7 +2,8 @@
 import type { VNode } from "preact";
 import { path } from "../../api/client";
 import { useGet } from "../../api/hooks";
-import type { Device, DeviceState, Json, OpenAlert } from "../../api/types";
+import { may } from "../../api/session";
+import type { Device, DeviceState, Json, Schema } from "../../api/types";
 import { leaves, reading } from "../../ui/format";
 import { Time } from "../../ui/parts";
 import { mainSignals } from "./signalNames";
@@ -16,7 +17,7 @@ function shortReading(value: Json): string {
 
 function AlertNames({ id }: { id: string }) {
   const url = path("open-alerts", { device: id });
-  const { data, gap, error } = useGet<{ alerts: OpenAlert[] }>(url, 3000);
+  const { data, gap, error } = useGet<Schema<"OpenAlerts">>(url, 3000);
   const names = [...new Set(data?.alerts.map(({ alert }) => alert))];
   if (names.length === 0)
     return <span class="muted">{!data || gap || error ? "unknown" : "none"}</span>;
@@ -56,12 +57,14 @@ export function Summary({ device, state }: { device: Device; state: DeviceState 
             <Time at={device.last_seen} />
           </dd>
         </div>
-        <div class="alerts">
-          <dt>Open alerts</dt>
-          <dd class="word row">
-            <AlertNames id={device.id} />
-          </dd>
-        </div>
+        {may("listOpenAlerts") && (
+          <div class="alerts">
+            <dt>Open alerts</dt>
+            <dd class="word row">
+              <AlertNames id={device.id} />
+            </dd>
+          </div>
+        )}
       </dl>
     </section>
   );

@@ -3,18 +3,10 @@ import type { VNode } from "preact";
 import { call, path } from "../../api/client";
 import { usePoll } from "../../api/hooks";
 import { may } from "../../api/session";
-import type { Device } from "../../api/types";
+import type { Device, Schema } from "../../api/types";
 import { moment, number } from "../../ui/format";
 import { Message } from "../../ui/Message";
 import { DeviceLink, Note, Time } from "../../ui/parts";
-
-interface Refusal {
-  at: number;
-  cause: string;
-  address: string;
-  user: string | null;
-  count: number;
-}
 
 /** All of these are hints, so a failure to load them is not reported. */
 function useHint<T>(url: string | null, pause: number): T | null | undefined {
@@ -22,11 +14,8 @@ function useHint<T>(url: string | null, pause: number): T | null | undefined {
 }
 
 export function Flapping({ id }: { id: string }): VNode | null {
-  const url = path(["clients", id, "flapping"]);
-  const flapping = useHint<{ flapping: { explain: string; last_at: number } | null }>(
-    url,
-    3000,
-  )?.flapping;
+  const url = may("getFlapping") ? path(["clients", id, "flapping"]) : null;
+  const flapping = useHint<Schema<"ClientFlapping">>(url, 3000)?.flapping;
   if (!flapping) return null;
   return (
     <Note tone="warn">
@@ -37,8 +26,8 @@ export function Flapping({ id }: { id: string }): VNode | null {
 }
 
 export function LastRefusal({ id, device }: { id: string; device?: Device }): VNode | null {
-  const url = path(["clients", id, "refusal"]);
-  const refusal = useHint<{ refusal: Refusal | null }>(url, 3000)?.refusal;
+  const url = may("getRefusal") ? path(["clients", id, "refusal"]) : null;
+  const refusal = useHint<Schema<"LastRefusal">>(url, 3000)?.refusal;
   if (!refusal) return null;
   const { at, cause, address, user, count } = refusal;
   const hasConnectedSince = at < (device?.connected_at ?? 0);
@@ -65,7 +54,7 @@ export function LastRefusal({ id, device }: { id: string; device?: Device }): VN
 
 export function NearDevices({ id }: { id: string }): VNode | null {
   const url = may("listDevices") ? path("devices", { near: id, limit: 500 }) : null;
-  const near = useHint<{ devices: Device[] }>(url, Infinity)?.devices ?? [];
+  const near = useHint<Schema<"Devices">>(url, Infinity)?.devices ?? [];
   const inOtherCase = near.filter((each) => each.id.toLowerCase() === id.toLowerCase());
   const devices = inOtherCase.length > 0 ? inOtherCase : near.slice(0, 5);
   if (devices.length === 0) return null;

@@ -1,21 +1,15 @@
 // Runs one trace of a client at a time, and collects its lines.
 import { useEffect, useState } from "preact/hooks";
-import { call, isOutage, path } from "../../api/client";
+import { callQuietly, isOutage, path, token } from "../../api/client";
 import { asError } from "../../api/hooks";
-import type { JsonObject } from "../../api/types";
+import type { Schema } from "../../api/types";
 
 export const LINES_MAX = 500;
 const PAUSE_MS = 300;
 const RETRY_MS = 2000;
 
-export type TraceLine = JsonObject & { at: number; direction: string; type: string };
-
-interface TracePage {
-  id: string;
-  remaining_ms: number;
-  lines: TraceLine[];
-  missing_names?: string[];
-}
+export type TraceLine = Schema<"TraceLine">;
+type TracePage = Schema<"TracePage">;
 
 export interface TraceLog {
   /** The newest LINES_MAX, oldest first. */
@@ -54,20 +48,28 @@ function withPage(log: TraceLog, { lines, remaining_ms, missing_names = [] }: Tr
   );
 }
 
+/** The request outlasts the tab. Without it, the broker keeps the trace until its lease ends. */
+function stopOnUnload(url: string): void {
+  const headers = { Authorization: `Bearer ${token.value}` };
+  fetch(url, { method: "DELETE", headers, keepalive: true }).catch(() => {});
+}
+
 /** Unlike usePoll(), it goes on in a hidden tab, because the broker deletes an unread trace. */
 async function runTrace(id: string, request: TraceRequest, show: (log: TraceLog) => void) {
   const { stopper, ...query } = request;
   let log: TraceLog = { lines: [], total: 0, remaining_ms: 0, gaps: [] };
+  const ended = new AbortController();
   try {
-    const first = await call<TracePage>("POST", path(["clients", id, "traces"], query));
+    const first = await callQuietly<TracePage>("POST", path(["clients", id, "traces"], query));
     const url = path(["clients", id, "traces", first.id]);
+    addEventListener("pagehide", () => stopOnUnload(url), { signal: ended.signal });
     log = withPage(log, first);
     for (let pause = 0; log.remaining_ms > 0;) {
       show(log);
       await new Promise((resume) => setTimeout(resume, pause));
       const isStopping = stopper.signal.aborted;
       try {
-        log = withPage(log, await call<TracePage>(isStopping ? "DELETE" : "GET", url));
+        log = withPage(log, await callQuietly<TracePage>(isStopping ? "DELETE" : "GET", url));
         pause = PAUSE_MS;
       } catch (thrown) {
         if (isStopping || !isOutage(asError(thrown))) throw thrown;
@@ -79,6 +81,7 @@ async function runTrace(id: string, request: TraceRequest, show: (log: TraceLog)
   } catch (thrown) {
     show({ ...log, remaining_ms: 0, error: asError(thrown) });
   }
+  ended.abort();
 }
 
 /** Returns undefined until the broker has answered the request. Leaving the page stops the trace. */
