@@ -25,7 +25,8 @@ def test_a_token_lasts_days_or_hours(start_broker, open_tab, amount, unit, secon
     tab.fill(Name="desk")
     enter_lifetime(page, amount, unit)
     start = time.time()
-    tab.confirm("Save")
+    tab.button("Save").click()
+    tab.button("I have copied it").click()
     [token] = [each for each in broker.get("/v1/tokens")["tokens"] if each["name"] == "desk"]
     assert start - 1 <= token["expires_at"] / 1000 - seconds <= time.time() + 1
 

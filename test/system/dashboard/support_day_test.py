@@ -244,6 +244,7 @@ def test_an_admin_grants_access_and_reads_the_audit(site, open_tab, join):
     page.keyboard.press("Enter")
     desk = ApiClient(site, page.locator("pre").inner_text())
     assert desk.get("/v1/identity").expect()["devices"] == "car-5*"
+    tab.button("I have copied it").click()
     tab.button("New user").click()
     tab.fill(Name="ann")
     page.get_by_label("Password", exact=True).fill("secret")

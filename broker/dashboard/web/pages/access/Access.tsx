@@ -1,17 +1,18 @@
-// API tokens, MQTT users and ACL entries.
+// API tokens, MQTT users, ACL entries and bans.
 import type { VNode } from "preact";
 import { getOrNull, path } from "../../api/client";
 import { editDefinition, putDefinition, withOptions } from "../../api/definitions";
 import { may } from "../../api/session";
-import type { JsonObject } from "../../api/types";
+import type { JsonObject, Schema } from "../../api/types";
 import { href } from "../../router";
 import { linesOf } from "../../ui/format";
 import { FormDialog, type Input, type Values } from "../../ui/FormDialog";
-import { Empty, PageHead } from "../../ui/parts";
+import { PageHead } from "../../ui/parts";
+import { BanList } from "./BanList";
 import { Collection } from "./Collection";
 import { Tokens } from "./Tokens";
 
-type Entry = JsonObject & { name: string };
+type Entry = Schema<"User"> | Schema<"AclEntry">;
 
 const NAME: Input = { key: "name", label: "Name", isRequired: true };
 const USER: Input[] = [
@@ -45,10 +46,12 @@ function editorOf(collection: string, noun: string, inputs: Input[]) {
       title={entry?.name ?? `New ${noun}`}
       verb={entry ? "Edit" : `New ${noun}`}
       inputs={entry ? inputs : [NAME, ...inputs]}
-      initial={Object.fromEntries(inputs.map(({ key }) => [key, linesOf(entry?.[key])]))}
-      save={(values, edits) =>
+      initial={Object.fromEntries(
+        inputs.map(({ key }) => [key, linesOf((entry as JsonObject | undefined)?.[key])]),
+      )}
+      save={(values, edit) =>
         (entry
-          ? editDefinition(path([collection, entry.name]), edits)
+          ? editDefinition(path([collection, entry.name]), edit)
           : create(collection, values)
         ).then(onSaved)
       }
@@ -56,17 +59,11 @@ function editorOf(collection: string, noun: string, inputs: Input[]) {
   );
 }
 
-export function Access(): VNode {
-  if (!may("listTokens")) return <Empty title="This page needs the role admin" />;
+function Credentials() {
   return (
     <>
-      <PageHead title="Access">
-        <a class="button" href={href("streams", "audit")}>
-          Audit
-        </a>
-      </PageHead>
       <Tokens />
-      <Collection<Entry>
+      <Collection<Schema<"User">>
         title="MQTT users"
         name="users"
         empty="No user was defined here. Those of a password file are not listed."
@@ -75,7 +72,7 @@ export function Access(): VNode {
         editor={editorOf("users", "user", USER)}
         removal={{ verb: "Delete", effect: "The clients of this user are disconnected." }}
       />
-      <Collection<Entry>
+      <Collection<Schema<"AclEntry">>
         title="ACL entries"
         name="acl"
         empty="No entry was defined here. Those of an ACL file are not listed."
@@ -88,6 +85,27 @@ export function Access(): VNode {
         editor={editorOf("acl", "entry", ACL)}
         removal={{ verb: "Delete", effect: "The change applies to connected clients too." }}
       />
+    </>
+  );
+}
+
+export function Access(): VNode {
+  const isAdmin = may("listTokens");
+  return (
+    <>
+      <PageHead title="Access">
+        {isAdmin && (
+          <a class="button" href={href("streams", "audit")}>
+            Audit
+          </a>
+        )}
+      </PageHead>
+      {isAdmin ? (
+        <Credentials />
+      ) : (
+        <p class="muted">Tokens, users and ACL entries need the role admin.</p>
+      )}
+      <BanList />
     </>
   );
 }

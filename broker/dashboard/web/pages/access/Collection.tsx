@@ -3,14 +3,17 @@ import type { ComponentChildren, VNode } from "preact";
 import { useState } from "preact/hooks";
 import { call, path } from "../../api/client";
 import { useGet } from "../../api/hooks";
+import { Cell } from "../../ui/Cell";
 import { Check, ConfirmButton, usePager } from "../../ui/forms";
-import { Card, Empty, Table, When } from "../../ui/parts";
+import { Card, Empty, Note, Table, When } from "../../ui/parts";
 
 type Entry = { name: string; problem?: string };
 
 interface Removal<T> {
   verb: string;
   effect: string;
+  /** Returns a warning about the removal of this entry, if there is one. */
+  warning?: (entry: T) => string | undefined;
   /** Returns a checkbox for the dialog, which sets a parameter of the request. */
   option?: (entry: T) => { label: string; parameter: string } | undefined;
   onDone?: (answer: unknown) => void;
@@ -22,6 +25,7 @@ function RemoveButton<T extends Entry>(
   const { entry, verb } = props;
   const [isChosen, setChosen] = useState(false);
   const option = props.option?.(entry);
+  const warning = props.warning?.(entry);
   const query = option && isChosen ? { [option.parameter]: true } : {};
   const remove = () =>
     call("DELETE", path([props.list, entry.name], query))
@@ -31,6 +35,7 @@ function RemoveButton<T extends Entry>(
     <ConfirmButton title={`${verb} ${entry.name}?`} verb={verb} isDestructive work={remove}>
       <div class="stack">
         <p>{props.effect}</p>
+        {warning && <Note tone="warn">{warning}</Note>}
         {option && <Check label={option.label} on={isChosen} set={setChosen} />}
       </div>
     </ConfirmButton>
@@ -58,9 +63,9 @@ export function Collection<T extends Entry>(props: {
         {entry.problem && <p class="detail">{entry.problem}</p>}
       </td>
       {props.cells(entry).map((cell, index) => (
-        <td key={index} class="text">
+        <Cell key={index} label={props.columns[index] ?? ""}>
           {cell}
-        </td>
+        </Cell>
       ))}
       <td class="number">
         {props.editor(page.reload, entry)}{" "}

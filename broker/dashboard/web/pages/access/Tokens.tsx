@@ -1,38 +1,26 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { call, path } from "../../api/client";
+import { session } from "../../api/session";
+import type { Schema } from "../../api/types";
+import { useRemembered } from "../../drafts";
 import { count, moment, zoneAt } from "../../ui/format";
 import { FormDialog, type Input, type Values } from "../../ui/FormDialog";
-import { Note } from "../../ui/parts";
+import { Badge, Note } from "../../ui/parts";
+import { useReveal } from "../../ui/reveal";
 import { Collection } from "./Collection";
+import { NewSecret } from "./NewSecret";
 
-interface Token {
-  name: string;
-  role?: string;
-  devices?: string | null;
-  commands?: string[];
-  groups?: string[];
-  from?: number;
-  to?: number;
-  expires_at?: number | null;
-  aws_access_key_id?: string;
-}
-
-type NewToken = Token & { token: string; aws_secret_access_key?: string };
-type Revoked = {
-  id: string;
-  name: string;
-  cancelled?: { commands: number; campaigns: number; left: number; paused_rollouts?: number };
-  open_commands?: number | null;
-  open_campaigns?: number | null;
-};
+type Token = Schema<"Token">;
+type NewToken = Schema<"NewToken">;
+type Revoked = Schema<"TokenRevoked">;
 
 const ZONE = `In ${zoneAt(Date.now())}.`;
 const INPUTS: Input[] = [
   { key: "name", label: "Name", isRequired: true },
   { key: "role", label: "Role", choices: ["viewer", "commander", "operator", "admin"] },
   { key: "expires_s", label: "Expires after", type: "lifetime" },
-  { key: "devices", label: "Only the devices", hint: "A pattern, such as car-*." },
+  { key: "devices", label: "Only the devices", hint: "One pattern, such as car-*." },
   { key: "commands", label: "Only the commands", hint: "Names, separated by commas." },
   { key: "groups", label: "With the command groups" },
   { key: "from", label: "Only data from", hint: ZONE, type: "datetime-local" },
@@ -41,6 +29,12 @@ const INPUTS: Input[] = [
 ];
 
 function requestOf({ name, role, expires_s, devices, commands, groups, from, to, aws }: Values) {
+  // The broker would take a list for one id with commas or spaces in it.
+  if (/[,;\s]/.test(devices ?? "")) {
+    throw new Error(
+      "devices must be one pattern, such as car-*, and not a list. Create a token for each pattern.",
+    );
+  }
   const list = (text?: string) => (text?.trim() ? text.trim().split(/\s*,\s*/) : undefined);
   return {
     name,
@@ -68,9 +62,23 @@ function limitsOf({ devices, commands, groups, from, to, aws_access_key_id }: To
     .join("; ");
 }
 
+function Expiry({ expires_at }: Token) {
+  if (!expires_at) return <>never</>;
+  return (
+    <>
+      {moment(expires_at)} {expires_at <= Date.now() && <Badge state="expired" />}
+    </>
+  );
+}
+
+function warnIfOwn({ name }: Token) {
+  if (session.value?.caller !== `token:${name}`) return undefined;
+  return "You are logged in with this token, so you will be logged out.";
+}
+
 function Cancelled({ name, cancelled }: Revoked) {
   if (!cancelled) return null;
-  const { commands, campaigns, left, paused_rollouts = 0 } = cancelled;
+  const { commands, campaigns, left, paused_rollouts } = cancelled;
   return (
     <Note tone={left > 0 ? "warn" : "good"}>
       Revoked <bdi>{name}</bdi>. Cancelled {count(commands, "command")} and{" "}
@@ -100,35 +108,29 @@ function LeftOpen({ id, name, open_commands = 0, open_campaigns = 0 }: Revoked) 
 }
 
 export function Tokens(): VNode {
-  const [created, setCreated] = useState<NewToken>();
+  // The secret returns with the page, until the user has confirmed that it is copied.
+  const [created, setCreated] = useRemembered<NewToken | null>("new-token", null);
   const [revoked, setRevoked] = useState<Revoked>();
-  const create = (values: Values) =>
-    call<NewToken>("POST", path("tokens"), requestOf(values)).then(setCreated);
+  const outcome = useReveal<HTMLDivElement>(revoked);
+  const create = async (values: Values) => {
+    const token = await call<NewToken>("POST", path("tokens"), requestOf(values));
+    setCreated(() => token);
+  };
   return (
     <>
-      {created && (
-        <Note tone="good">
-          Copy the token <bdi>{created.name}</bdi> now. It is not shown again.
-          <pre>{created.token}</pre>
-          {created.aws_secret_access_key && (
-            <>
-              The secret of its AWS access key:<pre>{created.aws_secret_access_key}</pre>
-            </>
-          )}
-        </Note>
+      {created && <NewSecret of={created} onDone={() => setCreated(() => null)} />}
+      {revoked && (revoked.cancelled ?? revoked.id) && (
+        <div ref={outcome} class="stack">
+          <Cancelled {...revoked} />
+          <LeftOpen {...revoked} />
+        </div>
       )}
-      {revoked && <Cancelled {...revoked} />}
-      {revoked && <LeftOpen {...revoked} />}
       <Collection<Token>
         title="API tokens"
         name="tokens"
         empty="No tokens."
         columns={["Role", "Limits", "Expires"]}
-        cells={(token) => [
-          token.role,
-          limitsOf(token),
-          token.expires_at ? moment(token.expires_at) : "never",
-        ]}
+        cells={(token) => [token.role, limitsOf(token), <Expiry key="expiry" {...token} />]}
         editor={(onSaved, token) =>
           !token && (
             <FormDialog
@@ -142,7 +144,8 @@ export function Tokens(): VNode {
         removal={{
           verb: "Revoke",
           effect:
-            "Every program and browser that uses this token loses its access at once. Its open commands and campaigns are cancelled, and its rollouts are paused.",
+            "Every program and browser that uses this token loses its access. Its open commands and campaigns are cancelled, and its rollouts are paused.",
+          warning: warnIfOwn,
           option: (token) => (token.role === "viewer" || token.commands?.length ? undefined : KEEP),
           onDone: (answer) => setRevoked(answer as Revoked),
         }}
