@@ -1,12 +1,11 @@
 import type { VNode } from "preact";
-import { call, get, path } from "../api/client";
-import { useGet, usePoll } from "../api/hooks";
-import { may } from "../api/session";
-import type { Drain, Lane, Member, Members, Status } from "../api/types";
+import { get, path } from "../api/client";
+import { usePoll } from "../api/hooks";
+import type { Lane, Member, Members, Schema, Status } from "../api/types";
 import { count, roughDuration } from "../ui/format";
-import { ConfirmButton } from "../ui/forms";
 import { Message } from "../ui/Message";
 import { Badge, Card, Facts, Note, PageHead, Progress, useIsUncertain, When } from "../ui/parts";
+import { DrainControl, responds } from "./DrainControl";
 import { NodeUsage, UsageLegend } from "./NodeUsage";
 
 const COLORS = 6; // series-0 to series-5 in style.css.
@@ -20,7 +19,7 @@ interface View extends Members {
 async function load(): Promise<View> {
   const [members, { lanes }] = await Promise.all([
     get<Members>(path("nodes")),
-    get<{ lanes: Lane[] }>(path("lanes")),
+    get<Schema<"Lanes">>(path("lanes")),
   ]);
   const alone = members.nodes.length === 0 ? await get<Status>(path("status")) : undefined;
   return { ...members, lanes, alone };
@@ -36,50 +35,11 @@ function labelOf(view: View, node: number): string {
   return member ? `${node} (${member.name ?? member.address})` : String(node);
 }
 
-function DrainControl({ view, node }: { view: View; node: number }) {
-  const url = path("drain", { node });
-  const label = labelOf(view, node);
-  const { data: drain, reload } = useGet<Drain>(url);
-  if (!drain) return null;
-  return (
-    <>
-      {drain.draining && (
-        <Note tone={drain.safe ? "good" : "warn"}>
-          {drain.safe
-            ? "Drained. It is safe to stop this node."
-            : `Draining: ${count(drain.lanes ?? 0, "lane")} and ${count(drain.connections ?? 0, "client")} left.`}
-          {drain.failure && (
-            <p>
-              <Message text={drain.failure} />
-            </p>
-          )}
-        </Note>
-      )}
-      {may("startDrain") && (
-        <div class="row">
-          <ConfirmButton
-            key={drain.draining}
-            title={drain.draining ? `Use node ${label} again?` : `Drain node ${label}?`}
-            verb={drain.draining ? "Undo drain" : "Drain"}
-            work={() => call(drain.draining ? "DELETE" : "POST", url).then(reload)}
-          >
-            {drain.draining
-              ? "The node accepts clients again."
-              : "The node hands its lanes to the other nodes and disconnects its MQTT clients."}
-          </ConfirmButton>
-        </div>
-      )}
-    </>
-  );
-}
-
 function NodeCard({ view, member }: { view: View; member: Member }) {
   const { number, state, replicas } = member;
   const isReached = state === "self" || member.linked;
   const inSync = isReached ? view.lanes.filter((lane) => lane.in_sync?.includes(number)).length : 0;
   const isStale = useIsUncertain();
-  // The link to a node that hangs stays open for a while, with its last figures.
-  const responds = isReached && ["self", "alive"].includes(state);
   const badges = (
     <>
       {state === "self" && <Badge state="this node" />}
@@ -90,7 +50,7 @@ function NodeCard({ view, member }: { view: View; member: Member }) {
   return (
     <Card title={`Node ${number}`} tools={badges}>
       <div class="stack">
-        <NodeUsage usage={responds ? member.usage : undefined} />
+        <NodeUsage usage={responds(member) ? member.usage : undefined} />
         <Facts
           rows={[
             ["Name", member.name],
@@ -109,7 +69,13 @@ function NodeCard({ view, member }: { view: View; member: Member }) {
             ],
           ]}
         />
-        {isReached && <DrainControl view={view} node={number} />}
+        {isReached && (
+          <DrainControl
+            node={number}
+            label={labelOf(view, number)}
+            others={view.nodes.filter((each) => each !== member)}
+          />
+        )}
       </div>
     </Card>
   );
@@ -142,12 +108,15 @@ function Replication({ view }: { view: View }) {
   if (!view.replication) {
     return <Note tone="warn">This cluster is not replicated: each lane is on one node only.</Note>;
   }
-  const { complete, degraded, leaderless, settled } = view.replication;
+  const { complete, degraded, leaderless } = view.replication;
   const total = complete + degraded + leaderless;
   const label = `${complete} of ${total} lanes have all their replicas`;
-  const badge = (
-    <Badge state={settled ? "complete" : "incomplete"} tone={settled ? "good" : "warn"} />
-  );
+  const badge =
+    complete === total ? (
+      <Badge state="complete" tone="good" />
+    ) : (
+      <Badge state="incomplete" tone="warn" />
+    );
   return (
     <Card title="Replication" tools={badge}>
       <div class="stack">
