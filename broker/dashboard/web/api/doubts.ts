@@ -1,10 +1,11 @@
 // Checks the names in a condition against the fleet.
 import { ApiError, call, path } from "./client";
 import { asError } from "./hooks";
+import type { Schema } from "./types";
 
 async function findUnknownNames(where: string): Promise<string[]> {
   const url = path("unknown-names", { where });
-  return (await call<{ warnings?: string[] }>("GET", url)).warnings ?? [];
+  return (await call<Schema<"UnknownNames">>("GET", url)).warnings;
 }
 
 /** Rewrites each warning about an unknown field of `where`, if devices have a tag of that name. */

@@ -1,9 +1,9 @@
 import type { ComponentChildren, VNode } from "preact";
 import { call, path } from "../api/client";
 import { FAILED_STATES } from "../api/commands";
-import { useGet } from "../api/hooks";
+import { useGet, type Loaded } from "../api/hooks";
 import { may } from "../api/session";
-import type { Campaign, CampaignResult } from "../api/types";
+import type { Campaign, Narrowed, Schema } from "../api/types";
 import { href, useParameter } from "../router";
 import { exactDuration, moment, number, valueText, words } from "../ui/format";
 import { Choice, ConfirmButton, usePager } from "../ui/forms";
@@ -15,6 +15,7 @@ import {
   DeviceLink,
   Empty,
   Facts,
+  LoadState,
   Note,
   PageHead,
   Progress,
@@ -31,6 +32,10 @@ import { Stages } from "./rollout/Stages";
 import { UnhealthyDevices } from "./rollout/UnhealthyDevices";
 
 const OPEN_STATES = ["preparing", "scheduled", "running", "paused"];
+
+export function useCampaigns(): Loaded<Narrowed<Schema<"Campaigns">, { campaigns: Campaign[] }>> {
+  return useGet(path("campaigns"));
+}
 
 function total(campaign: Campaign, states: string[]): number {
   return states.reduce((sum, state) => sum + (campaign.totals[state] ?? 0), 0);
@@ -104,7 +109,7 @@ function Results({ campaign }: { campaign: Campaign }) {
   const [state, setState] = useParameter(parameter);
   const pager = usePager("results", state);
   const query = { [parameter]: state, limit: 50, after: pager.after };
-  const page = useGet<{ results: CampaignResult[]; next: string | null }>(
+  const page = useGet<Schema<"CampaignResults">>(
     path(["campaigns", campaign.id, "results"], query),
   );
   const count = useCount();
@@ -182,7 +187,11 @@ export function CampaignPage({ id }: { id: string }): VNode {
       <PageHead
         title={shown ? titleOf(shown) : "Campaign"}
         parent={shown?.firmware ? ["Firmware", href("firmware")] : ["Commands", href("commands")]}
-        badge={shown && <CampaignBadge campaign={shown} />}
+        badge={
+          <LoadState.Provider value={loaded}>
+            {shown && <CampaignBadge campaign={shown} />}
+          </LoadState.Provider>
+        }
       >
         {shown?.rollout && ["running", "paused"].includes(shown.state) && may("pauseCampaign") && (
           <PauseButton campaign={shown} onDone={loaded.reload} />

@@ -4,9 +4,9 @@ import { useState } from "preact/hooks";
 import { call, callQuietly, getOrNull, path, requireComplete } from "../api/client";
 import { newId } from "../api/commands";
 import { suggestTags } from "../api/doubts";
-import { useAction, useDraft, useGet } from "../api/hooks";
+import { useAction, useDraft } from "../api/hooks";
 import { may } from "../api/session";
-import type { Campaign, DryRun } from "../api/types";
+import type { Campaign } from "../api/types";
 import { useRemembered, useSaved } from "../drafts";
 import { href } from "../router";
 import { count, moment, number, sentence, shorten, zoneAt } from "../ui/format";
@@ -31,6 +31,7 @@ import {
   failuresOf,
   selectionOf,
   titleOf,
+  useCampaigns,
 } from "./Campaign";
 import { CommandFields, useCommandDraft } from "./CommandFields";
 import { HeldCommands } from "./HeldCommands";
@@ -39,23 +40,19 @@ import { HeldCommands } from "./HeldCommands";
 const START_TOLERANCE_MS = 60_000;
 
 interface Review {
-  dryRun: DryRun;
+  dryRun: Campaign;
   /** Starts the campaign with the request and the devices of the dry run. */
   start: () => Promise<Campaign>;
 }
 
-function warningsOf({ warnings = [], unknown_devices: unknown = [] }: DryRun): string[] {
-  if (!unknown)
-    return [
-      ...warnings,
-      "The ids were not checked, because a node is unreachable or not upgraded.",
-    ];
+function warningsOf({ warnings = [], unknown_devices: unknown = [] }: Campaign): string[] {
+  if (!unknown) return [...warnings, "The ids were not checked, because a node is unreachable."];
   if (unknown.length === 0) return warnings;
   const ids = shorten(unknown.map((id) => `'${id}'`).join(", "));
   return [...warnings, `No device is known for ${count(unknown.length, "id")}: ${ids}`];
 }
 
-function leftOutText({ left_out }: DryRun): string {
+function leftOutText({ left_out }: Campaign): string {
   if (!left_out) return "";
   return `The condition is unknown for ${count(left_out, "device")}, which the campaign leaves out. To select a device that lacks a value, add "or FIELD is null".`;
 }
@@ -75,11 +72,6 @@ function ReviewDialog({ dryRun, start, onClose }: Review & { onClose: () => void
     >
       <div class="stack">
         <Warnings texts={warnings} />
-        {dryRun.match && !dryRun.selection && (
-          <Note tone="warn">
-            A node is not upgraded, so the devices are selected again at the start.
-          </Note>
-        )}
         <p>
           The command <code>{dryRun.command.name}</code> goes to <code>{selectionOf(dryRun)}</code>,
           online or not. A command that a device has received cannot be taken back.
@@ -164,9 +156,16 @@ function NewCampaign() {
     };
     const post = (send: typeof call, more: object) => {
       const fields = JSON.stringify({ ...plan, ...more }).slice(0, -1);
-      return send<DryRun>("POST", path("campaigns"), `${fields},"command":${command}}`);
+      return send<Campaign>("POST", path("campaigns"), `${fields},"command":${command}}`);
     };
-    const dryRun = requireComplete(await post(callQuietly, { dry_run: true }));
+    const dryRun = await post(callQuietly, { dry_run: true });
+    // The broker answers a repeated request with the stored campaign, also in a dry run.
+    if (dryRun.state !== "preparing") {
+      throw new Error(
+        `This campaign exists already, so nothing will be sent. It was created at ${moment(dryRun.created_at)}, and is ${dryRun.state}. To send the command again, choose another id.`,
+      );
+    }
+    requireComplete(dryRun);
     dryRun.warnings = await suggestTags(dryRun.warnings);
     if (dryRun.devices === 0) {
       const reasons = [...dryRun.warnings.map(sentence), leftOutText(dryRun)];
@@ -240,7 +239,7 @@ function NewCampaign() {
 }
 
 export function Commands(): VNode {
-  const list = useGet<{ campaigns: Campaign[] }>(path("campaigns"));
+  const list = useCampaigns();
   const columns = ["Command", "Devices", "State", "Progress", "Total>", "Failed>", "Created"];
   return (
     <>

@@ -3,20 +3,15 @@ import type { VNode } from "preact";
 import { call, path } from "../api/client";
 import { useGet } from "../api/hooks";
 import { may } from "../api/session";
+import type { Schema } from "../api/types";
 import { count, moment, words } from "../ui/format";
 import { ConfirmButton } from "../ui/forms";
 import { Card, DeviceLink, Table } from "../ui/parts";
 
 const SHOWN_MAX = 50;
 
-interface Held {
-  count: number;
-  warnings?: string[];
-  commands: { device: string; id: string; name: string; created_at: number; reason: string }[];
-}
-
 export function HeldCommands(): VNode | null {
-  const { data, reload } = useGet<Held>(path("held-commands"), 5000);
+  const { data, reload } = useGet<Schema<"HeldCommands">>(path("held-commands"), 5000);
   if (!data?.count) return null;
   const all = count(data.count, "held command");
   const decide = (verb: string, now?: number) =>
@@ -45,7 +40,7 @@ export function HeldCommands(): VNode | null {
   return (
     <Card title="Held commands" tools={tools} flush>
       <Table columns={["Command", "Device", "Created", "Reason"]}>
-        {data.commands.slice(0, SHOWN_MAX).map(({ device, id, name, created_at, reason }) => (
+        {data.commands?.slice(0, SHOWN_MAX).map(({ device, id, name, created_at, reason }) => (
           <tr key={`${device}/${id}`}>
             <td>
               <span class="name">{name}</span>

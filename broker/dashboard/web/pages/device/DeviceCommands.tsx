@@ -5,7 +5,7 @@ import { FINAL_STATES, newId } from "../../api/commands";
 import { findDoubts } from "../../api/doubts";
 import { useAction, useHasMoved, usePoll } from "../../api/hooks";
 import { may, session } from "../../api/session";
-import type { Command } from "../../api/types";
+import type { Command, Schema } from "../../api/types";
 import { useRemembered } from "../../drafts";
 import { duration, exactDuration, number, valueText } from "../../ui/format";
 import { ConfirmDialog, Form } from "../../ui/forms";
@@ -264,9 +264,8 @@ async function loadCommands(id: string, known?: History): Promise<History> {
   const since =
     known && known.shown.length >= SHOWN_MAX ? known.shown.at(-1)?.created_at : undefined;
   const url = (query = {}) => path(["devices", id, "commands"], query);
-  type Page = { commands: Command[]; next?: string | null };
-  let page = await get<Page>(url({ since }));
-  if (page.next) page = await get<Page>(url());
+  let page = await get<Schema<"Commands">>(url({ since }));
+  if (page.next) page = await get<Schema<"Commands">>(url());
   const models = new Map(known?.models);
   for (const each of page.commands) {
     const model = models.get(each.name);

@@ -2,13 +2,11 @@
 import type { VNode } from "preact";
 import { path } from "../../api/client";
 import { useGet } from "../../api/hooks";
+import type { Schema } from "../../api/types";
 import { bytes } from "../../ui/format";
 import { Card, Empty, Table, Time, When } from "../../ui/parts";
 
-interface Catalogue {
-  enabled: boolean;
-  files: { name: string; version: string; size: number; sha256: string; created_at: number }[];
-}
+type Catalogue = Schema<"FirmwareFiles">;
 
 function FileTable({ files }: Pick<Catalogue, "files">) {
   return (

@@ -1,13 +1,11 @@
 // The campaigns that send firmware.
 import type { VNode } from "preact";
-import { path } from "../../api/client";
-import { useGet } from "../../api/hooks";
 import type { Campaign } from "../../api/types";
 import { href } from "../../router";
 import { count } from "../../ui/format";
 import { Message } from "../../ui/Message";
 import { Card, Empty, Table, Time, When } from "../../ui/parts";
-import { CampaignBadge, CampaignProgress, titleOf } from "../Campaign";
+import { CampaignBadge, CampaignProgress, titleOf, useCampaigns } from "../Campaign";
 
 function Row({ campaign }: { campaign: Campaign }) {
   const { id, rollout } = campaign;
@@ -35,7 +33,7 @@ function Row({ campaign }: { campaign: Campaign }) {
 }
 
 export function Rollouts(): VNode {
-  const list = useGet<{ campaigns: Campaign[] }>(path("campaigns"));
+  const list = useCampaigns();
   const rollouts = list.data?.campaigns.filter(({ firmware }) => firmware) ?? [];
   return (
     <Card title="Rollouts" flush>

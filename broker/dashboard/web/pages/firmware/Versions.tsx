@@ -2,20 +2,14 @@
 import type { VNode } from "preact";
 import { path } from "../../api/client";
 import { useFields, useGet } from "../../api/hooks";
+import type { Schema } from "../../api/types";
 import { useParameter } from "../../router";
 import { Field, FilterForm } from "../../ui/forms";
 import { Card, Count, Empty, Progress, Table, useIsUncertain, When } from "../../ui/parts";
 
 const DEFAULT_FIELD = "firmware";
 
-interface Census {
-  field: string;
-  versions: { version: string; devices: number }[];
-  /** The devices with a version that the list leaves out. */
-  others: number;
-  /** The devices whose state lacks the field. */
-  unknown: number;
-}
+type Census = Schema<"FirmwareVersions">;
 
 function VersionTable({ versions, others, unknown }: Census) {
   const total = versions.reduce((sum, { devices }) => sum + devices, others + unknown);

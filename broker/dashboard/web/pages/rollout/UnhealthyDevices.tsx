@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { path } from "../../api/client";
 import { usePoll, type Read } from "../../api/hooks";
-import type { CampaignResult, Health, Rollout } from "../../api/types";
+import type { CampaignResult, Health, Rollout, Schema } from "../../api/types";
 import { number, valueText } from "../../ui/format";
 import { Card, DeviceLink, Table, When } from "../../ui/parts";
 import { BAD_HEALTHS, HealthBadge, sumOf } from "./health";
@@ -14,7 +14,7 @@ async function loadFirst(read: Read, id: string, health: Health): Promise<Campai
   const found: CampaignResult[] = [];
   let after: string | null = "";
   while (after !== null && found.length < SHOWN_OF_EACH) {
-    const page: { results: CampaignResult[]; next: string | null } = await read(
+    const page: Schema<"CampaignResults"> = await read(
       path(["campaigns", id, "results"], { health, after }),
     );
     found.push(...page.results);
