@@ -2,33 +2,24 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { ApiError, events, get, path } from "../../api/client";
 import { asError } from "../../api/hooks";
-import type { Payload } from "../../api/types";
+import type { Schema } from "../../api/types";
 import { type Message, TOPICS_MAX, TopicTree } from "./tree";
 
-interface Activity {
-  at: number;
-  skipped: number;
-  topics: (Omit<Message, "at"> & { count: number })[];
-}
-
-interface RetainedPage {
-  retained: (Payload & { topic: string; payload_bytes: number; received_at: number })[];
-  next: string | null;
-}
-
-async function loadRetained(tree: TopicTree, filter: string, signal: AbortSignal): Promise<void> {
-  let after: string | null = "";
-  for (let loaded = 0; after !== null && loaded <= TOPICS_MAX && !signal.aborted;) {
-    const page: RetainedPage = await get(
+async function loadRetained(filter: string, signal: AbortSignal): Promise<Message[]> {
+  const messages: Message[] = [];
+  let after: string | null | undefined;
+  do {
+    signal.throwIfAborted();
+    const page = await get<Schema<"RetainedPage">>(
       path("retained", { filter, after, payloads: true, limit: 1000 }),
     );
     for (const each of page.retained) {
-      tree.add({ ...each, at: each.received_at, retain: true, truncated: false }, 0);
+      messages.push({ ...each, at: each.received_at, retain: true, truncated: false });
     }
-    loaded += page.retained.length;
     after = page.next;
-  }
-  if (!signal.aborted) tree.isLoaded = true;
+  } while (after && messages.length <= TOPICS_MAX);
+  signal.throwIfAborted();
+  return messages;
 }
 
 export interface Watch {
@@ -49,12 +40,13 @@ export function useWatch(filter: string, isPaused: boolean): Watch {
     let timer = 0;
     const watch = async () => {
       let error: Error | undefined;
+      tree.isLoaded = false;
       try {
-        for await (const activity of events<Activity>(path("topics", { filter }), signal)) {
-          if (activity === null) await loadRetained(tree, filter, signal);
-          for (const each of activity?.topics ?? [])
-            tree.add({ ...each, at: activity?.at ?? 0 }, each.count);
-          tree.skipped += activity?.skipped ?? 0;
+        const url = path("topics", { filter });
+        for await (const event of events<Schema<"TopicsEvent">>(url, signal)) {
+          // Events wait in the response while the retained messages load, so none is missed.
+          if (event) tree.addLive(event);
+          else tree.setRetained(await loadRetained(filter, signal));
           if (!signal.aborted) setState({ isLive: true });
         }
       } catch (thrown) {
