@@ -1,28 +1,64 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { call, getOrNull, path, requireComplete } from "../../api/client";
-import { usePoll } from "../../api/hooks";
+import { callQuietly, getOrNull, path, requireComplete } from "../../api/client";
+import { usePoll, type Read } from "../../api/hooks";
 import { may } from "../../api/session";
-import type { RecordPage } from "../../api/types";
+import type { RecordPage, Schema, StreamRecord } from "../../api/types";
 import { href, useParameter } from "../../router";
-import { number, payloadText, shorten, words } from "../../ui/format";
+import { number, payloadText, shorten } from "../../ui/format";
 import { Choice, ConfirmButton, usePager } from "../../ui/forms";
 import { Badge, Card, Empty, Note, Table, Time, When } from "../../ui/parts";
 
-interface Redriven {
-  taken: number;
-  dead_letters: number;
-  left_out: number;
-  until?: string;
-  more: boolean;
+/** The consumer whose position is the end of the redriven dead letters. */
+const REDRIVER = "redrive";
+const VIEWS: [string, string][] = [
+  ["", "Not redriven"],
+  ["all", "All"],
+  ["24", "Last day"],
+  ["1", "Last hour"],
+];
+
+interface Letters extends RecordPage {
+  /** The places of those records that have been redriven. */
+  redriven: Set<string>;
+}
+
+function placeOf({ lane, offset, part }: StreamRecord): string {
+  return [lane, offset, part].join();
+}
+
+/** Without `start`, the page begins after the redriven dead letters. */
+async function loadLetters(read: Read, start?: string): Promise<Letters | null> {
+  const stream = ["streams", "dead-letter"];
+  const listed = await getOrNull<Schema<"Consumers">>(path([...stream, "consumers"]), read);
+  if (!listed) return null;
+  const position = listed.consumers.find(({ name }) => name === REDRIVER)?.cursor;
+  const from = start ?? position ?? "earliest";
+  const readPage = (until?: string) =>
+    read<RecordPage>(path([...stream, "records"], { from, until, limit: 20 }));
+  // A cursor is opaque, so a second read that ends there finds the records before it.
+  const [page, before] = await Promise.all([
+    readPage(),
+    position && position !== from ? readPage(position) : null,
+  ]);
+  return { ...page, redriven: new Set(before?.records.map(placeOf)) };
+}
+
+function startOf(hours: string): string | undefined {
+  if (hours === "") return undefined;
+  return Number(hours) > 0 ? `${Math.floor(Date.now() - Number(hours) * 3_600_000)}` : "earliest";
 }
 
 async function redrive(report: (text: string) => void): Promise<void> {
   let [taken, failed, skipped] = [0, 0, 0];
-  let batch: Redriven | undefined;
+  let batch: Schema<"Redriven"> | undefined;
   do {
     const body: object = { until: batch?.until };
-    batch = await call<Redriven>("POST", path(["streams", "dead-letter", "redrive"]), body);
+    batch = await callQuietly<Schema<"Redriven">>(
+      "POST",
+      path(["streams", "dead-letter", "redrive"]),
+      body,
+    );
     taken += batch.taken;
     failed += batch.dead_letters;
     skipped += batch.left_out;
@@ -36,29 +72,21 @@ export function DeadLetters({ total }: { total: number }): VNode {
   const [hours, setHours] = useParameter("hours");
   const [outcome, setOutcome] = useState("");
   const pager = usePager("letters", hours);
-  const page = usePoll(`${hours}/${pager.after}`, (read) => {
-    const start =
-      Number(hours) > 0 ? Math.floor(Date.now() - Number(hours) * 3_600_000) : "earliest";
-    const query = { from: pager.after ?? start, limit: 20 };
-    return getOrNull<RecordPage>(path(["streams", "dead-letter", "records"], query), read);
-  });
-  const ranges: [string, string][] = [
-    ["", "All"],
-    ["24", "Last day"],
-    ["1", "Last hour"],
-  ];
+  const page = usePoll(`${hours}/${pager.after}`, (read) =>
+    loadLetters(read, pager.after ?? startOf(hours)),
+  );
   const tools = total > 0 && (
     <>
-      <Choice label="Time range" options={ranges} value={hours} set={setHours} />
+      <Choice label="Dead letters to show" options={VIEWS} value={hours} set={setHours} />
       <a href={href("streams", "dead-letter")}>Filter by key and time</a>
       {may("redrive") && (
         <ConfirmButton
           title="Redrive the dead letters?"
           verb="Redrive"
-          work={() => redrive(setOutcome)}
+          work={() => redrive(setOutcome).finally(page.reload)}
         >
-          Each dead letter that has not been redriven passes through its rule again. It stays in
-          this list until its retention ends.
+          Each dead letter that has not been redriven passes through its rule again. If it fails
+          again, it becomes a new dead letter.
         </ConfirmButton>
       )}
     </>
@@ -71,14 +99,18 @@ export function DeadLetters({ total }: { total: number }): VNode {
           <>
             {data?.records.length ? (
               <Table columns={["Received", "Rule", "Reason", "Topic", "Payload"]}>
-                {data.records.map((record, index) => (
-                  <tr key={index}>
+                {data.records.map((record) => (
+                  <tr key={placeOf(record)}>
                     <td>
                       <Time at={record.received_at} />
                     </td>
                     <td>{record.rule}</td>
                     <td class="text">
-                      <Badge state={words(record.note ?? "")} tone="bad" />
+                      {data.redriven.has(placeOf(record)) ? (
+                        <Badge state={`redriven: ${record.note ?? ""}`} tone="plain" />
+                      ) : (
+                        <Badge state={record.note ?? ""} tone="bad" />
+                      )}
                       <p class="detail">{record.note_text}</p>
                     </td>
                     <td class="text mono">{shorten(record.topic ?? "")}</td>
@@ -88,7 +120,9 @@ export function DeadLetters({ total }: { total: number }): VNode {
               </Table>
             ) : (
               pager.empty(
-                <Empty title="No dead letters">
+                <Empty
+                  title={total > 0 && !hours ? "All dead letters are redriven" : "No dead letters"}
+                >
                   Messages that a rule or sink cannot process appear here.
                 </Empty>,
               )

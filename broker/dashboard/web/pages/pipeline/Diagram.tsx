@@ -82,11 +82,11 @@ export function Diagram({ flow }: { flow: Flow }): VNode {
           <h3>Streams</h3>
           <h3>Sinks</h3>
           <ul aria-label="Rules">
-            {rules.map(({ name, from, enabled, dead_letters }) => (
+            {rules.map(({ name, from, enabled, problem, dead_letters }) => (
               <Box
                 key={name}
                 title={<a href={href("rules", name)}>{name}</a>}
-                state={enabled ? undefined : "disabled"}
+                state={problem ? "failed" : enabled ? undefined : "disabled"}
                 lines={[
                   from.join(", "),
                   perSecond(rates.get(`rule ${name}`)) +
@@ -106,6 +106,7 @@ export function Diagram({ flow }: { flow: Flow }): VNode {
                 <Box
                   key={name}
                   title={name}
+                  state={stream.problem && "failed"}
                   lines={[
                     count(stream.records, "record"),
                     isUncertain ? "Size unknown" : bytes(stream.bytes),
@@ -122,14 +123,15 @@ export function Diagram({ flow }: { flow: Flow }): VNode {
           </ul>
           <Edges edges={outputs} rows={rows} />
           <ul aria-label="Sinks">
-            {sinks.map(({ name, kind, state, lag, lag_s }) => (
+            {sinks.map(({ name, kind, state, lag, lag_s, lost }) => (
               <Box
                 key={name}
                 title={may("putSink") ? <a href={href("sinks", name)}>{name}</a> : name}
                 state={state}
                 lines={[
                   `${kind} · ${perSecond(rates.get(`sink ${name}`))}`,
-                  `Lag: ${count(lag, "record")}${lag_s ? `, ${roughDuration(lag_s)}` : ""}`,
+                  `Lag: ${count(lag, "record")}${lag_s ? `, ${roughDuration(lag_s)}` : ""}` +
+                    (lost > 0 ? ` · ${count(lost)} lost` : ""),
                 ]}
               />
             ))}

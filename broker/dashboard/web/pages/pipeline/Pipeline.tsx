@@ -2,11 +2,13 @@ import type { VNode } from "preact";
 import { call, path } from "../../api/client";
 import { useAction, usePoll } from "../../api/hooks";
 import { may } from "../../api/session";
+import type { Schema } from "../../api/types";
 import { href } from "../../router";
 import { Badge, Card, Failure, PageHead, Table, useCount, When } from "../../ui/parts";
 import { DeadLetters } from "./DeadLetters";
 import { Diagram } from "./Diagram";
 import { type Flow, loadFlow } from "./flow";
+import { Loss } from "./Loss";
 
 function Connectors({ flow, reload }: { flow: Flow; reload: () => void }) {
   const action = useAction();
@@ -17,10 +19,21 @@ function Connectors({ flow, reload }: { flow: Flow; reload: () => void }) {
   ];
   if (rows.length === 0) return null;
   const toggle = (name: string, verb: string) =>
-    action.run(() => call("POST", path(["sinks", name, verb])).then(reload));
+    action.run(async () => {
+      const { stored } = await call<Schema<"SinkSwitch">>("POST", path(["sinks", name, verb]));
+      reload();
+      if (stored === false) {
+        throw new Error(
+          `The change is not stored, so a restart can undo it. Repeat it with \`naru sinks ${verb} ${name}\`.`,
+        );
+      }
+    });
   return (
     <Card title="Sinks and sources" flush>
       <Failure error={action.error} />
+      {rows.map((each) => (
+        <Loss key={`${each.role} ${each.name}`} of={each} />
+      ))}
       <Table columns={["Name", "Kind", "State", "Per second>", "Lag>", "Last error", ""]}>
         {rows.map(({ name, role, kind, state, lag, last_error }) => (
           <tr key={`${role} ${name}`}>

@@ -1,11 +1,11 @@
 // A rule's options beside a sample message.
 import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
-import { call, path } from "../../api/client";
+import { call, callQuietly, path } from "../../api/client";
 import { mergeEdits, putDefinition } from "../../api/definitions";
 import { useAction, useDraft } from "../../api/hooks";
 import { may } from "../../api/session";
-import type { JsonObject, Rule, Stream } from "../../api/types";
+import type { JsonObject, Schema } from "../../api/types";
 import { useSaved } from "../../drafts";
 import { FileField } from "../../ui/FileField";
 import { linesOf } from "../../ui/format";
@@ -150,16 +150,16 @@ function definitionOf(original: JsonObject, values: Values): JsonObject {
 
 async function save(name: string, edited: JsonObject, loaded?: JsonObject): Promise<void> {
   // An incomplete answer has all the names too.
-  const { rules } = await call<{ rules: Rule[] }>("GET", path("rules"));
+  const { rules } = await call<Schema<"Rules">>("GET", path("rules"));
   if (!loaded && rules.some((rule) => rule.name === name)) {
     throw new Error(`A rule named ${name} exists. Choose another name.`);
   }
   const url = path(["rules", name]);
   const [definition, version] = loaded ? await mergeEdits(url, loaded, edited) : [edited, 0];
   // An invalid rule must not leave a new stream behind.
-  await call("POST", path(["rules", name, "test"]), { rule: definition, topic: "check" });
+  await callQuietly("POST", path(["rules", name, "test"]), { rule: definition, topic: "check" });
   const target = linesOf(definition.to).trim();
-  const { streams } = await call<{ streams: Stream[] }>("GET", path("streams"));
+  const { streams } = await call<Schema<"Streams">>("GET", path("streams"));
   if (target !== "$state" && !streams.some((stream) => stream.name === target)) {
     await putDefinition(path(["streams", target]), {}, 0);
   }

@@ -2,10 +2,11 @@ import type { VNode } from "preact";
 import { call, getOrNull, path } from "../../api/client";
 import { useGet, usePoll } from "../../api/hooks";
 import { may } from "../../api/session";
-import type { JsonObject, Rule } from "../../api/types";
+import type { JsonObject } from "../../api/types";
 import { href, navigate } from "../../router";
 import { ConfirmButton } from "../../ui/forms";
-import { Badge, Count, Empty, Facts, Note, PageHead, When } from "../../ui/parts";
+import { Badge, Count, Empty, Facts, Note, PageHead, Warnings, When } from "../../ui/parts";
+import type { Rules } from "./flow";
 import { RuleEditor } from "./RuleEditor";
 
 const PARENT: [string, string] = ["Pipeline", href("pipeline")];
@@ -16,7 +17,7 @@ function unlessZero(value?: number): VNode | null {
 
 function ExistingRule({ name }: { name: string }) {
   const url = path(["rules", name]);
-  const list = useGet<{ rules: Rule[] }>(path("rules"));
+  const list = useGet<Rules>(path("rules"));
   const definition = usePoll(url, () => getOrNull<JsonObject>(url), Infinity);
   const rule = list.data?.rules.find((each) => each.name === name);
   const verb = rule?.enabled ? "Disable" : "Enable";
@@ -47,6 +48,7 @@ function ExistingRule({ name }: { name: string }) {
           </ConfirmButton>
         )}
       </PageHead>
+      <Warnings texts={rule?.problem ? [rule.problem] : []} />
       <When of={list}>
         {() =>
           rule ? (

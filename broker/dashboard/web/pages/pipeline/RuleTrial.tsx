@@ -1,11 +1,11 @@
 // Tries a rule on a sample message.
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { call, path } from "../../api/client";
+import { callQuietly, path } from "../../api/client";
 import { useAction, useDraft } from "../../api/hooks";
 import type { JsonObject, RuleVerdict } from "../../api/types";
 import { FileField } from "../../ui/FileField";
-import { count, leaves, valueText, words } from "../../ui/format";
+import { count, leaves, sentence, valueText, words } from "../../ui/format";
 import { Choice, Field, Form } from "../../ui/forms";
 import { Card, Facts, Failure, Note } from "../../ui/parts";
 
@@ -16,7 +16,7 @@ const NOTATIONS: [string, string][] = [
 ];
 
 function Outcome({ verdict }: { verdict: RuleVerdict }) {
-  const { state, position } = verdict;
+  const { state, position, other_keys: otherKeys = [] } = verdict;
   if (!verdict.matched) return <Note tone="warn">No filter of the rule matches this topic.</Note>;
   if (verdict.dead_letter) {
     return (
@@ -33,6 +33,7 @@ function Outcome({ verdict }: { verdict: RuleVerdict }) {
       <Note tone="good">
         {count(verdict.records.length, state ? "sample" : "record")} in{" "}
         <code>{verdict.stream}</code> with the key <code>{verdict.key}</code>
+        {otherKeys.length > 0 && <p>Further keys, not shown below: {otherKeys.join(", ")}</p>}
       </Note>
       <pre>{verdict.records.join("\n")}</pre>
       {state && (
@@ -59,6 +60,7 @@ function Verdict({ verdict }: { verdict: RuleVerdict }) {
   return (
     <>
       {verdict.odd_field && <Note tone="warn">Left out: {verdict.odd_field}</Note>}
+      {verdict.lookup_miss && <Note tone="warn">{sentence(verdict.lookup_miss)}</Note>}
       {verdict.unknown_fields > 0 && (
         <Note tone="warn">
           The schema lacks {count(verdict.unknown_fields, "field")} of this message.
@@ -81,7 +83,7 @@ export function RuleTrial({ name, rule }: { name: string; rule: JsonObject }): V
   const body = JSON.stringify({ rule, topic, [notation]: payload });
   const attempt = async () => {
     const url = path(["rules", name, "test"]);
-    setTried({ input: body, verdict: await call<RuleVerdict>("POST", url, body) });
+    setTried({ input: body, verdict: await callQuietly<RuleVerdict>("POST", url, body) });
   };
   // An error is about the input as it was.
   useEffect(() => clear(), [clear, body]);

@@ -4,11 +4,12 @@ import { useEffect } from "preact/hooks";
 import { call, path } from "../../api/client";
 import { mergeEdits, putDefinition } from "../../api/definitions";
 import { useAction, useDraft } from "../../api/hooks";
-import type { Connector, JsonObject, SinkOption, SinkOptions } from "../../api/types";
+import type { JsonObject, Schema, SinkOption, SinkOptions } from "../../api/types";
 import { useSaved } from "../../drafts";
 import { linesOf } from "../../ui/format";
 import { Field, Form } from "../../ui/forms";
 import { Card, Failure, Note, Table } from "../../ui/parts";
+import { SinkTest } from "./SinkTest";
 
 type Values = Record<string, string>;
 
@@ -23,7 +24,7 @@ function definitionOf(options: SinkOption[], values: Values): JsonObject {
 
 async function save(name: string, edited: JsonObject, loaded?: JsonObject): Promise<void> {
   // An incomplete answer has all the names too.
-  const { sinks } = await call<{ sinks: Connector[] }>("GET", path("sinks"));
+  const { sinks } = await call<Schema<"Sinks">>("GET", path("sinks"));
   if (!loaded && sinks.some((sink) => sink.name === name)) {
     throw new Error(`A sink named ${name} exists. Choose another name.`);
   }
@@ -91,11 +92,13 @@ function PermittedHosts({ hosts }: Pick<SinkOptions, "hosts">) {
 
 export function SinkEditor(props: SinkOptions & { name?: string; original: JsonObject }): VNode {
   const { name, original, kinds } = props;
-  const { values, set, bind } = useDraft<Values>({
+  const initial: Values = {
     name: "",
     kind: "http",
     ...Object.fromEntries(Object.entries(original).map(([key, value]) => [key, linesOf(value)])),
-  });
+  };
+  const { values, set, bind } = useDraft(initial);
+  const isEdited = Object.entries(values).some(([key, value]) => value !== (initial[key] ?? ""));
   const saving = useAction();
   const saved = useSaved();
   const clearSaving = saving.clear;
@@ -110,6 +113,11 @@ export function SinkEditor(props: SinkOptions & { name?: string; original: JsonO
       .map((option) => <OptionField key={option.key} option={option} {...bind(option.key)} />);
   const submit = () =>
     save(values.name ?? "", definitionOf(options, values), name ? original : undefined);
+  const saveButton = (
+    <button class="primary" disabled={saving.busy}>
+      Save sink
+    </button>
+  );
   return (
     <div class="columns wide-first">
       <Card title="Sink">
@@ -136,11 +144,13 @@ export function SinkEditor(props: SinkOptions & { name?: string; original: JsonO
             <div class="stack">{fields(false)}</div>
           </details>
           <Failure error={saving.error} />
-          <div class="row">
-            <button class="primary" disabled={saving.busy}>
-              Save sink
-            </button>
-          </div>
+          {name ? (
+            <SinkTest name={name} isEdited={isEdited}>
+              {saveButton}
+            </SinkTest>
+          ) : (
+            <div class="row">{saveButton}</div>
+          )}
         </Form>
       </Card>
       <PermittedHosts hosts={props.hosts} />

@@ -1,14 +1,16 @@
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
 import { call, get, getOrNull, path } from "../../api/client";
-import { useAction, useGet, usePoll } from "../../api/hooks";
+import { useGet, usePoll } from "../../api/hooks";
 import { may } from "../../api/session";
-import type { Connector, JsonObject, SinkOptions } from "../../api/types";
+import type { JsonObject, Schema, SinkOptions } from "../../api/types";
 import { href, navigate } from "../../router";
+import { linesOf } from "../../ui/format";
 import { ConfirmButton } from "../../ui/forms";
 import { Message } from "../../ui/Message";
-import { Badge, Empty, Failure, Note, PageHead, When } from "../../ui/parts";
+import { Badge, Empty, LoadState, Note, PageHead, When } from "../../ui/parts";
+import { Loss } from "./Loss";
 import { SinkEditor } from "./SinkEditor";
+import { SinkTest } from "./SinkTest";
 
 async function loadForm(name?: string) {
   const options = await get<SinkOptions>(path("sink-options"));
@@ -18,26 +20,20 @@ async function loadForm(name?: string) {
 function SinkForAdmin({ name }: { name?: string }) {
   const url = path(["sinks", name ?? ""]);
   const form = usePoll(url, () => loadForm(name), Infinity);
-  const list = useGet<{ sinks: Connector[] }>(name ? path("sinks") : null);
+  const list = useGet<Schema<"Sinks">>(name ? path("sinks") : null);
   const sink = list.data?.sinks.find((each) => each.name === name);
-  const testing = useAction();
-  const [result, setResult] = useState<{ ok: boolean; detail: string }>();
-  const test = () => {
-    setResult(undefined);
-    testing.run(() => call<typeof result>("POST", `${url}/test`).then(setResult));
-  };
+  const fault = sink?.last_error || linesOf(form.data?.original?.problem);
   return (
     <>
       <PageHead
         title={name ?? "New sink"}
         parent={["Pipeline", href("pipeline")]}
-        badge={sink && <Badge state={sink.state} />}
+        badge={
+          <LoadState.Provider value={list}>
+            {sink && <Badge state={sink.state} />}
+          </LoadState.Provider>
+        }
       >
-        {sink && (
-          <button type="button" disabled={testing.busy} onClick={test}>
-            Test
-          </button>
-        )}
         {name && form.data?.original && (
           <ConfirmButton
             title="Delete this sink?"
@@ -48,25 +44,23 @@ function SinkForAdmin({ name }: { name?: string }) {
           </ConfirmButton>
         )}
       </PageHead>
-      {sink?.last_error && (
+      {fault && (
         <Note tone="bad">
-          <Message text={sink.last_error} />
+          <Message text={fault} />
         </Note>
       )}
-      <Failure error={testing.error} />
-      {result && (
-        <Note tone={result.ok ? "plain" : "bad"}>
-          {`The test ${result.ok ? "passed" : "failed"}: ${result.detail}`}
-        </Note>
-      )}
+      {sink && <Loss of={sink} />}
       <When of={form}>
         {({ options, original }) =>
           original ? (
             <SinkEditor name={name} original={original} {...options} />
           ) : sink ? (
-            <Note tone="plain">
-              The configuration file defines this sink. Change it there, and reload.
-            </Note>
+            <>
+              <Note tone="plain">
+                The configuration file defines this sink. Change it there, and reload.
+              </Note>
+              <SinkTest name={sink.name} />
+            </>
           ) : (
             <When of={list}>{() => <Empty title="There is no such sink" />}</When>
           )

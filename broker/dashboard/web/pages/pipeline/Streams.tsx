@@ -4,13 +4,13 @@ import { getOrNull, path } from "../../api/client";
 import { editDefinition } from "../../api/definitions";
 import { useFields, useGet, usePoll } from "../../api/hooks";
 import { may } from "../../api/session";
-import type { JsonObject, Stream } from "../../api/types";
+import type { JsonObject, Schema } from "../../api/types";
 import { href, navigate, route, useParameter } from "../../router";
 import { useStore } from "../../store";
 import { linesOf, localTime, zoneAt } from "../../ui/format";
 import { FormDialog, type Input } from "../../ui/FormDialog";
 import { Field, FilterForm } from "../../ui/forms";
-import { PageHead } from "../../ui/parts";
+import { PageHead, Warnings } from "../../ui/parts";
 import { Records } from "./Records";
 
 const LIMITS: Input[] = [
@@ -78,8 +78,9 @@ function Selection() {
 }
 
 export function Streams({ name }: { name?: string }): VNode {
-  const streams = useGet<{ streams: Stream[] }>(path("streams"), 10_000).data?.streams ?? [];
+  const streams = useGet<Schema<"Streams">>(path("streams"), 10_000).data?.streams ?? [];
   const { query } = useStore(route);
+  const problem = streams.find((each) => each.name === name)?.problem;
   const names = new Set([...streams.map((each) => each.name), ...(name ? [name] : [])]);
   return (
     <>
@@ -96,6 +97,7 @@ export function Streams({ name }: { name?: string }): VNode {
         </select>
         {name && <Limits name={name} />}
       </PageHead>
+      <Warnings texts={problem ? [problem] : []} />
       {name && (
         <>
           <Selection key={query.toString()} />
