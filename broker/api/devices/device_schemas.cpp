@@ -27,8 +27,14 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::device_schem
     devices!int Devices in the file
     changed!int Devices whose tags change
     unknown!int Ids that were no known device
+    unknown_ids:[str] The first 100 of them. Absent while a node runs an older release.
+    removed:int Tags that an empty cell removes. Absent like unknown_ids.
+    removals:[TagRemoval] The first 100 of them
     keys![str] The keys in the file
     dry_run!bool Whether the file was only checked)"},
+  {"TagRemoval", "A tag that an empty cell removes", R"(
+    device!str The device
+    key!str The tag's key)"},
   {"DeviceErased", "An erasure was committed", R"(
     device!str The device
     known!bool Whether the broker knew the device
@@ -55,7 +61,7 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::device_schem
     bytes_in!int From the device
     bytes_out!int To the device
     connects!int Accepted connections)"},
-  {"DeviceTraffic", "A device's traffic by UTC. Absent if it has none in this month.", R"(
+  {"DeviceTraffic", "A device's traffic by UTC.", R"(
     today!TrafficCounts
     month!TrafficCounts)"},
   {"Device", "A device and its current or last connection", R"(

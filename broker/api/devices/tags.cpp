@@ -43,19 +43,29 @@ Result<TagSheet> parse_tag_file(BytesView saved) {
   return sheet;
 }
 
-HttpResponse refuse_import(const std::optional<TagVerdict>& verdict, bool has_begun) {
+HttpResponse refuse_import(const std::optional<TagSheetVerdict>& verdict, bool has_begun) {
   const Bytes cause =
       verdict ? verdict->text : "a lane has no leader or cannot store; see naru status";
   if (has_begun) return refuse(503, "the import stopped part-way, so repeat it: " + cause);
   return refuse(verdict ? verdict->status : 503, "no tag was changed: " + cause);
 }
 
-HttpResponse reply_with_import(const TagSheet& sheet, const TagVerdict& verdict, bool is_dry_run) {
-  return reply(Json{{"devices", sheet.rows.size()},
-                    {"changed", verdict.changed},
-                    {"unknown", verdict.unknown},
-                    {"keys", sheet.columns},
-                    {"dry_run", is_dry_run}});
+HttpResponse reply_with_import(const TagSheet& sheet, const TagSheetVerdict& verdict,
+                               bool is_dry_run) {
+  Json json{{"devices", sheet.rows.size()},
+            {"changed", verdict.changed},
+            {"unknown", verdict.unknown},
+            {"keys", sheet.columns},
+            {"dry_run", is_dry_run}};
+  if (!verdict.has_details) return reply(json);
+  Json removals = Json::array(), unknown_ids = Json::array();
+  for (const auto& [row, column] : verdict.removals)
+    removals.push_back(Json{{"device", row->device}, {"key", sheet.columns.at(column)}});
+  for (const TagSheet::Row* const row : verdict.unknown_rows) unknown_ids.push_back(row->device);
+  json["removed"] = verdict.removed;
+  json["removals"] = std::move(removals);
+  json["unknown_ids"] = std::move(unknown_ids);
+  return reply(json);
 }
 
 }  // namespace
@@ -104,10 +114,10 @@ Answer import_tags(Call call) {
         400, "no tag was changed, because the CSV file is not valid: " + parsed->error().text);
   const TagSheet& sheet = **parsed;
   // Lanes commit separately, so all of them check their limits before the first one writes.
-  const std::optional<TagVerdict> checked = co_await apply_tag_sheet(call.control, &sheet, true);
+  const auto checked = co_await apply_tag_sheet(call.control, &sheet, true);
   if (!checked || checked->status != 200) co_return refuse_import(checked, false);
   if (!*is_dry_run) {
-    const std::optional<TagVerdict> written = co_await apply_tag_sheet(call.control, &sheet, false);
+    const auto written = co_await apply_tag_sheet(call.control, &sheet, false);
     if (!written || written->status != 200) co_return refuse_import(written, true);
   }
   co_return reply_with_import(sheet, *checked, *is_dry_run);

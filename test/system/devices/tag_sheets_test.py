@@ -52,12 +52,44 @@ def test_an_empty_cell_removes_its_tag_and_other_tags_stay(broker, import_file):
     import_file("device,a,b,c\nm1,1,2,3\nm2,4,,\n")
     content = "device,a,b\nm1,,5\nm2,4,\nm3,6,\n"
     counts = {"devices": 3, "changed": 2, "unknown": 1, "keys": ["a", "b"]}
+    counts |= {"unknown_ids": ["m3"], "removed": 1, "removals": [{"device": "m1", "key": "a"}]}
     assert json.loads(import_file(content, "--dry-run").stdout) == {**counts, "dry_run": True}
     assert json.loads(import_file(content).stdout) == {**counts, "dry_run": False}
     assert broker.get("/v1/devices/m1")["tags"] == {"b": "5", "c": "3"}
 
 
+def test_a_dry_run_names_the_first_removals_and_unknown_ids(broker, import_file, tmp_path):
+    import_file("device,depot\n" + "".join(f"old{number},north\n" for number in range(102)))
+    rows = "".join(f"old{number},\nnew{number},south\n" for number in range(102))
+    plan = json.loads(import_file("device,Depot\n" + rows, "--dry-run").stdout)
+    assert (plan["removed"], plan["unknown"]) == (102, 102)
+    assert plan["unknown_ids"] == [f"new{number}" for number in range(100)]
+    assert [each["device"] for each in plan["removals"]] == [f"old{n}" for n in range(100)]
+    printed = run_naru(broker, "devices", "import-tags", tmp_path / "cars.csv", "--dry-run").stdout
+    assert "would remove Depot from old99\nand 2 more tags\nunknown device new0\n" in printed
+    assert printed.endswith("and 2 more unknown devices\n")
+
+
+EXPORT = [["id", "status", "open_alerts", "lat", "signal.soc", "tag.phone", "tag.status", "colour"],
+          ["'0042", "online", "", "37.5", "80", "'+49 30", "''t", "red"]]
+
+
+@pytest.mark.parametrize(("separator", "encoding"),
+                         [(",", "utf-8"), (";", "utf-8-sig"), ("\t", "utf-16")])
+def test_an_export_of_the_dashboard_gives_only_its_tags(broker, import_file, separator, encoding):
+    broker.api("PUT", "/v1/devices/0042/tags", {"tags": {}})
+    import_file("".join(separator.join(row) + "\r\n" for row in EXPORT).encode(encoding))
+    tags = {"phone": "+49 30", "status": "'t", "colour": "red"}
+    assert broker.get("/v1/devices/0042")["tags"] == tags
+
+
+def test_a_plain_sheet_keeps_its_apostrophes_and_its_column_status(broker, import_file):
+    import_file("device,status,town\nplain,sold,'s-Hertogenbosch\n")
+    assert broker.get("/v1/devices/plain")["tags"] == {"status": "sold", "town": "'s-Hertogenbosch"}
+
+
 BAD_FILES = {
+    "no column holds a tag": "id,status,open_alerts\nbad0,online,\n",
     "line 52 ('', 'south') has no device id": GOOD_ROWS + ",south\n",
     "has other tags in line 2": GOOD_ROWS + "bad0,south\n",
     "more columns than the header": GOOD_ROWS + "x,south,east\n",

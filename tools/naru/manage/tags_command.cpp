@@ -58,6 +58,23 @@ Outcome run_tags(ControlClient& broker, bool json, const TagsOptions& options) {
   return ExitCode::done;
 }
 
+// Prints a line for each removed tag and each unknown id that the broker has listed.
+void print_import_details(const Json& answer, bool is_dry_run) {
+  const auto print_rest = [&answer](const char* count, const Json& listed, const char* noun) {
+    const auto all = answer.value(count, std::size_t{0});
+    if (!listed.empty() && all > listed.size())
+      print("and " + std::to_string(all - listed.size()) + " more " + noun + "\n");
+  };
+  const Json removals = find_member(answer, "removals"), ids = find_member(answer, "unknown_ids");
+  for (const Json& removal : removals) {
+    print((is_dry_run ? "would remove " : "removed ") + printable(member_cell(removal, "key")) +
+          " from " + printable(member_cell(removal, "device")) + "\n");
+  }
+  print_rest("removed", removals, "tags");
+  for (const Json& id : ids) print("unknown device " + printable(cell(id)) + "\n");
+  print_rest("unknown", ids, "unknown devices");
+}
+
 Outcome import_tags(ControlClient& broker, bool json, const TagsOptions& options) {
   auto saved = read_file(options.file);
   if (!saved) return saved.error();
@@ -75,6 +92,7 @@ Outcome import_tags(ControlClient& broker, bool json, const TagsOptions& options
         " of " + member_cell(*answer, "devices") +
         " devices; new to the broker: " + member_cell(*answer, "unknown") +
         "; keys: " + broker::list_cells(answer->at("keys").get<std::vector<std::string>>()) + "\n");
+  print_import_details(*answer, options.is_dry_run);
   return ExitCode::done;
 }
 
