@@ -4,6 +4,7 @@ import { path } from "../api/client";
 import { suggestTags } from "../api/doubts";
 import { useFields, usePoll, useSettled } from "../api/hooks";
 import { may } from "../api/session";
+import type { Schema } from "../api/types";
 import { href, navigate, useParameter } from "../router";
 import { Store, useStore } from "../store";
 import { Choice, Field, Form } from "../ui/forms";
@@ -47,7 +48,7 @@ export function Fleet(): VNode {
   const checked = usePoll(
     where || null,
     async (read) =>
-      suggestTags((await read<{ warnings?: string[] }>(path("unknown-names", { where }))).warnings),
+      suggestTags((await read<Schema<"UnknownNames">>(path("unknown-names", { where }))).warnings),
     60_000,
   );
   // A search shows the list, because a device that it finds can lack a position.
@@ -111,9 +112,9 @@ export function OpenDevice({ pattern }: { pattern: string }): VNode {
     <>
       <PageHead title="Fleet" />
       <Card title="Open a device">
-        <Form onSubmit={() => navigate("fleet", values.id)}>
+        <Form onSubmit={() => navigate("fleet", values.id.trim())}>
           <Field label="Device" hint={`Your token is limited to the devices ${pattern}.`}>
-            <input required {...bind("id")} />
+            <input required pattern=".*\S.*" title="The id of a device" {...bind("id")} />
           </Field>
           <div class="row">
             <button class="primary">Open</button>

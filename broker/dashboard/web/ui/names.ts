@@ -1,7 +1,7 @@
 // The name of a device on every page: the value of a chosen tag, such as the plate, or else its id.
 import { useEffect, useState } from "preact/hooks";
 import { call, path } from "../api/client";
-import type { Tags } from "../api/types";
+import type { Schema, Tags } from "../api/types";
 import { Store, useStore } from "../store";
 
 const KEY = "naru.name-tag";
@@ -31,7 +31,7 @@ export async function loadName(id: string): Promise<string> {
   let entry = known.get(id);
   if (!entry || entry.at + FRESH_MS < Date.now()) {
     if (known.size >= KEPT_MAX) known.clear();
-    const answer = call<{ tags: Tags }>("GET", path(["devices", id, "tags"]));
+    const answer = call<Schema<"Tags">>("GET", path(["devices", id, "tags"]));
     entry = {
       at: Date.now(),
       tags: answer.then(

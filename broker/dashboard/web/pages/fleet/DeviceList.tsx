@@ -6,13 +6,15 @@ import { useParameter } from "../../router";
 import { useStore } from "../../store";
 import { number } from "../../ui/format";
 import { usePager } from "../../ui/forms";
-import { nameTag, USUAL_NAME_TAGS } from "../../ui/names";
+import { nameTag } from "../../ui/names";
 import { Card, Empty, Failure, Note, When } from "../../ui/parts";
+import { useIsBanned } from "./bans";
 import { DeviceTable } from "./DeviceTable";
 import { exportDevices } from "./export";
 import { isBrokerOrder, sortDevices, type Order } from "./order";
-import { loadAll, loadPage, namesOf, PAGE_ROWS, searchForm } from "./selection";
+import { loadAll, loadPage, namesOf, PAGE_ROWS } from "./selection";
 import type { AlertsByDevice, DevicePage, Selection } from "./selection";
+import { tagColumns, useTagSample, withoutRepeats } from "./tagColumns";
 
 const SORTED_MAX = 50_000;
 
@@ -61,30 +63,6 @@ function useRows(
   return { ...all, data };
 }
 
-function withoutRepeats(keys: string[]): string[] {
-  return [...new Map(keys.filter(Boolean).map((key) => [key.toLowerCase(), key])).values()];
-}
-
-/**
- * The chosen tags, or else those that name devices and one other. The tags in which a search has
- * found its text follow.
- */
-function tagColumns(devices: Device[], chosen: string[], find: string, order: Order): string[] {
-  const known = new Set(devices.flatMap((each) => Object.keys(each.tags ?? {})));
-  const others = [...known]
-    .sort()
-    .filter((key) => key.toLowerCase() !== nameTag.value.toLowerCase());
-  const hasPart = (text = "") => searchForm(text).includes(searchForm(find));
-  const found = others.filter((key) => find && devices.some((each) => hasPart(each.tags?.[key])));
-  const isName = (key: string) => USUAL_NAME_TAGS.includes(key.toLowerCase());
-  const usual =
-    chosen.length > 0
-      ? chosen
-      : [...others.filter(isName), others.find((key) => !isName(key)) ?? ""];
-  const sorted = /^tag\.(.*)/.exec(order.column)?.[1] ?? "";
-  return withoutRepeats([...usual, ...found.slice(0, 2), sorted]);
-}
-
 function NoDevices({ selection: { search, find, connected, where } }: { selection: Selection }) {
   return search || find || connected || where ? (
     <Empty title="No device matches">Change the search or the filter.</Empty>
@@ -107,11 +85,15 @@ export function DeviceList(props: {
   const naming = useStore(nameTag);
   const exporting = useAction();
   // The headings stay while another order loads, so that the focus stays on the pressed one.
-  const lastDevices = useRef<Device[]>([]);
-  if (rows.data || rows.error) lastDevices.current = rows.data?.devices ?? [];
-  const hasTable = lastDevices.current.length > 0;
-  const tags = tagColumns(lastDevices.current, props.chosenTags, selection.find, order);
-  const save = () => exportDevices(selection, order, withoutRepeats([naming, ...tags]));
+  const hadRows = useRef(false);
+  if (rows.data || rows.error) hadRows.current = Boolean(rows.data?.devices.length);
+  const hasTable = hadRows.current;
+  const tagsOf = (devices: Device[]) =>
+    tagColumns(devices, props.chosenTags, selection.find, order);
+  const tags = tagsOf(useTagSample(selection));
+  const isBanned = useIsBanned();
+  const save = () =>
+    exportDevices(selection, order, (all) => withoutRepeats([naming, ...tagsOf(all)]));
   const exportButton = (
     <button type="button" aria-busy={exporting.busy} onClick={() => exporting.run(save)}>
       {exporting.busy ? "Exporting…" : "Export CSV"}
@@ -133,6 +115,7 @@ export function DeviceList(props: {
           signals={namesOf(selection.signals)}
           tags={tags}
           alerts={alerts.data}
+          isBanned={isBanned}
           order={order}
           setOrder={setOrder}
         />

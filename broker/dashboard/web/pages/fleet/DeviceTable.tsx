@@ -4,7 +4,7 @@ import { useStore } from "../../store";
 import { bytes, number, reading } from "../../ui/format";
 import { Icon } from "../../ui/icons";
 import { nameTag } from "../../ui/names";
-import { DeviceLink, PresenceBadge, Time } from "../../ui/parts";
+import { Badge, DeviceLink, PresenceBadge, Time } from "../../ui/parts";
 import { isDescending, signalOf, tagOf, type Order } from "./order";
 import type { AlertsByDevice } from "./selection";
 
@@ -15,6 +15,7 @@ interface Props {
   signals: string[];
   tags: string[];
   alerts?: AlertsByDevice;
+  isBanned: (device: Device) => boolean;
   order: Order;
   setOrder: (order: Order) => void;
 }
@@ -39,7 +40,8 @@ function AlertBadge({ names }: { names?: string[] }) {
   );
 }
 
-export function DeviceTable({ devices, signals, tags, alerts, order, setOrder }: Props): VNode {
+export function DeviceTable(props: Props): VNode {
+  const { devices, signals, tags, alerts, isBanned, order, setOrder } = props;
   const direction = isDescending(order) ? "descending" : "ascending";
   const heading = (column: string, label: string) => {
     const isSorted = column === order.column;
@@ -82,7 +84,9 @@ export function DeviceTable({ devices, signals, tags, alerts, order, setOrder }:
                 <DeviceLink id={device.id} tags={device.tags} />
               </td>
               <td>
-                <PresenceBadge device={device} /> <AlertBadge names={alerts?.get(device.id)} />
+                <PresenceBadge device={device} />{" "}
+                {isBanned(device) && <Badge state="banned" tone="bad" />}{" "}
+                <AlertBadge names={alerts?.get(device.id)} />
               </td>
               {signals.map((name) => (
                 <ValueCell key={`signal.${name}`} value={signalOf(device, name)} />

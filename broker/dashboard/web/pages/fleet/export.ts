@@ -1,7 +1,8 @@
-// Saves the fleet's list as a CSV file.
+// Saves the fleet's list as a CSV file. The import of tags reads such a file, and has the names of
+// its columns: see broker/fleet/device/tag_sheet.cpp.
 import { get } from "../../api/client";
 import type { Device, Json } from "../../api/types";
-import { csv, download } from "../../ui/download";
+import { csv, download, verbatim } from "../../ui/download";
 import { valueText } from "../../ui/format";
 import { signalOf, sortDevices, tagOf, type Order } from "./order";
 import { loadAlerts, loadAll, namesOf, type Selection } from "./selection";
@@ -22,11 +23,11 @@ function timeOf(at?: number | null): string {
 export async function exportDevices(
   selection: Selection,
   order: Order,
-  tags: string[],
+  tagsOf: (devices: Device[]) => string[],
 ): Promise<void> {
   const [{ devices }, alerts] = await Promise.all([loadAll(get, selection), loadAlerts(get)]);
   const columns: [string, (device: Device) => Json][] = [
-    ["id", ({ id }) => id],
+    ["id", ({ id }) => verbatim(id)],
     ["status", statusOf],
     ["open_alerts", ({ id }) => alerts.get(id)?.join(" ") ?? null],
     ["last_seen", ({ last_seen }) => timeOf(last_seen)],
@@ -37,7 +38,8 @@ export async function exportDevices(
   ];
   for (const name of namesOf(selection.signals))
     columns.push([`signal.${name}`, (device) => signalOf(device, name)]);
-  for (const key of tags) columns.push([`tag.${key}`, (device) => tagOf(device, key)]);
+  for (const key of tagsOf(devices))
+    columns.push([`tag.${key}`, (device) => verbatim(tagOf(device, key) ?? "")]);
   const rows = sortDevices(devices, order, alerts).map((device) =>
     columns.map(([, value]) => cellOf(value(device))),
   );

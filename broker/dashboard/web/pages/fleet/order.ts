@@ -2,8 +2,8 @@
 import type { Device, Json } from "../../api/types";
 import { valueText } from "../../ui/format";
 import { findTag, nameTag } from "../../ui/names";
-import { versionSortKey } from "../../ui/versions";
 import type { AlertsByDevice } from "./selection";
+import { sortKeysOf } from "./sortKeys";
 
 export interface Order {
   /** One of HIGHEST_FIRST, id, name, status, signal.NAME and tag.KEY. */
@@ -41,10 +41,6 @@ function sortValue(device: Device, column: string, alerts?: AlertsByDevice): Jso
   return column === "queued" ? device.queued : null;
 }
 
-function sortKey(value: Json): Json {
-  return typeof value === "string" ? versionSortKey(value) : value;
-}
-
 /** Numbers come before all other values. */
 function compare(one: Json, other: Json): number {
   if (typeof one === "number") return typeof other === "number" ? one - other : -1;
@@ -55,8 +51,9 @@ function compare(one: Json, other: Json): number {
 export function sortDevices(devices: Device[], order: Order, alerts?: AlertsByDevice): Device[] {
   if (order.column === "id") return order.isReversed ? [...devices].reverse() : devices;
   const sign = isDescending(order) ? -1 : 1;
+  const keys = sortKeysOf(devices.map((device) => sortValue(device, order.column, alerts)));
   return devices
-    .map((device) => ({ device, value: sortKey(sortValue(device, order.column, alerts)) }))
+    .map((device, row) => ({ device, value: keys[row] ?? null }))
     .sort(({ value: one }, { value: other }) =>
       one === null || other === null
         ? Number(one === null) - Number(other === null)

@@ -1,10 +1,10 @@
 // Loads the devices that the fleet's page has selected, and their open alerts.
 import { path } from "../../api/client";
 import { usePoll, type Loaded, type Read } from "../../api/hooks";
-import type { Device, OpenAlert } from "../../api/types";
+import type { Device, Schema } from "../../api/types";
 
 export type Selection = Record<"search" | "find" | "connected" | "where" | "signals", string>;
-export type DevicePage = { devices: Device[]; next: string | null };
+export type DevicePage = Schema<"Devices">;
 /** The names of the open alerts, by device. */
 export type AlertsByDevice = Map<string, string[]>;
 
@@ -51,9 +51,7 @@ export async function loadAlerts(read: Read): Promise<AlertsByDevice> {
   const names: AlertsByDevice = new Map();
   let after: string | null = "";
   while (after !== null) {
-    const page: { alerts: OpenAlert[]; next: string | null } = await read(
-      path("open-alerts", { limit: 1000, after }),
-    );
+    const page: Schema<"OpenAlerts"> = await read(path("open-alerts", { limit: 1000, after }));
     for (const { device, alert } of page.alerts)
       names.set(device, [...(names.get(device) ?? []), alert]);
     after = page.next;
