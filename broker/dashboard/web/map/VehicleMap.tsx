@@ -1,6 +1,6 @@
 // A map of vehicles. Leaflet moves it and shows the tiles; Painter draws everything else.
 import { control, latLngBounds, map as createMap } from "leaflet";
-import type { Map as Leaflet } from "leaflet";
+import type { Map as Leaflet, Point } from "leaflet";
 import type { VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { LonLat, Vehicle } from "../api/types";
@@ -31,9 +31,28 @@ interface Props {
   draft?: LonLat[];
   /** While it is set, a click adds a corner and opens no vehicle. */
   onCorner?: (corner: LonLat) => void;
+  /** Called instead of `onCorner` for a click near the first corner of `draft`. */
+  onFirstCorner?: () => void;
 }
 
 const ZOOM_MAX = 19;
+const CORNER_REACH_PX = 14;
+/** The view centers on a followed vehicle that comes so near to its edge. */
+const EDGE_PX = 40;
+
+function isInView(map: Leaflet, { lat, lon }: Vehicle, margin = 0): boolean {
+  const { x, y } = map.latLngToContainerPoint([lat, lon]);
+  const size = map.getSize();
+  return Math.min(x, y, size.x - x, size.y - y) >= margin;
+}
+
+function centerOn(map: Leaflet, { lat, lon }: Vehicle): void {
+  map.panTo([lat, lon], { animate: false });
+}
+
+function isNear(map: Leaflet, point: Point, [lon, lat]: LonLat): boolean {
+  return map.latLngToContainerPoint([lat, lon]).distanceTo(point) <= CORNER_REACH_PX;
+}
 
 function fit(map: Leaflet, vehicles: Vehicle[], focus?: LonLat[], maxZoom = 16): void {
   const places = focus?.length ? focus : vehicles.map(({ lon, lat }): LonLat => [lon, lat]);
@@ -65,8 +84,8 @@ async function describe(vehicles: Vehicle[]): Promise<string> {
 
 export function VehicleMap(props: Props): VNode {
   const { vehicles, track, focus, draft, subject = "", follows = false } = props;
-  const onCorner = useRef(props.onCorner);
-  onCorner.current = props.onCorner;
+  const latest = useRef(props);
+  latest.current = props;
   const box = useRef<HTMLDivElement>(null);
   const canvas = useRef<HTMLCanvasElement>(null);
   const followed = useRef<Vehicle | undefined>(undefined);
@@ -94,7 +113,11 @@ export function VehicleMap(props: Props): VNode {
     let hovered: Vehicle[] = [];
     map.on("mousemove", ({ containerPoint }) => {
       const found = painter.find(containerPoint);
-      element.style.cursor = onCorner.current ? "crosshair" : found.length > 0 ? "pointer" : "";
+      element.style.cursor = latest.current.onCorner
+        ? "crosshair"
+        : found.length > 0
+          ? "pointer"
+          : "";
       if (found === hovered) return;
       hovered = found;
       void describe(found).then((text) => {
@@ -102,12 +125,12 @@ export function VehicleMap(props: Props): VNode {
       });
     });
     map.on("click", ({ containerPoint, latlng, originalEvent }) => {
-      if (onCorner.current) {
+      const { onCorner, onFirstCorner, draft: [start] = [] } = latest.current;
+      if (onCorner) {
+        if (originalEvent.detail > 1) return; // A double click adds one corner.
+        if (start && isNear(map, containerPoint, start)) return onFirstCorner?.();
         const { lat, lng } = latlng.wrap();
-        // A double click adds one corner.
-        if (originalEvent.detail < 2)
-          onCorner.current([Number(lng.toFixed(6)), Number(lat.toFixed(6))]);
-        return;
+        return onCorner([Number(lng.toFixed(6)), Number(lat.toFixed(6))]);
       }
       const found = painter.find(containerPoint);
       const [first, second] = found;
@@ -134,15 +157,25 @@ export function VehicleMap(props: Props): VNode {
     if (!view) return;
     const before = followed.current;
     followed.current = first;
-    const wasInView = before && view.map.getBounds().contains([before.lat, before.lon]);
+    const wasInView = before && isInView(view.map, before);
     if ((first || focus?.length) && fitted.current !== subject) {
       fitted.current = subject;
       fit(view.map, vehicles, focus);
     } else if (first && follows && wasInView && first.at !== before.at) {
-      view.map.panInside([first.lat, first.lon], { padding: [40, 40], animate: false });
+      if (!isInView(view.map, first, EDGE_PX)) centerOn(view.map, first);
     }
     view.painter.show(vehicles, { zones, track, draft });
   }, [view, vehicles, subject, follows, focus, zones, track, draft, shownTheme]);
+
+  // The button and the key zoom in on the center, which would push a followed vehicle out of view.
+  const prepareZoom = () => {
+    const [first] = vehicles;
+    if (view && first && follows && isInView(view.map, first)) centerOn(view.map, first);
+  };
+  const zoomIn = () => {
+    prepareZoom();
+    view?.map.zoomIn();
+  };
 
   const contents = [
     count(vehicles.length, "device"),
@@ -155,11 +188,12 @@ export function VehicleMap(props: Props): VNode {
       <div
         ref={box}
         role="application"
+        onKeyDown={({ key }) => ["+", "="].includes(key) && prepareZoom()}
         aria-label={`Map of ${contents.filter(Boolean).join(", ")}`}
       />
       <canvas ref={canvas} />
       <div class="map-tools" data-repeats>
-        <button type="button" aria-label="Zoom in" onClick={() => view?.map.zoomIn()}>
+        <button type="button" aria-label="Zoom in" onClick={zoomIn}>
           <Icon name="plus" />
         </button>
         <button type="button" aria-label="Zoom out" onClick={() => view?.map.zoomOut()}>

@@ -1,10 +1,10 @@
 // Loads the last positions of a selection of devices.
 import { path } from "../api/client";
 import { usePoll, type Loaded, type Read } from "../api/hooks";
-import type { Vehicle } from "../api/types";
+import type { Narrowed, Schema, Vehicle } from "../api/types";
 
 type Selection = { find?: string; where?: string };
-type Page = { positions: Vehicle[]; next: string | null };
+type Page = Narrowed<Schema<"Positions">, { positions: Vehicle[] }>;
 
 async function loadPositions(read: Read, selection: Selection): Promise<Vehicle[]> {
   const pages: Vehicle[][] = [];

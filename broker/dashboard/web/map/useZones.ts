@@ -4,14 +4,11 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { get, path } from "../api/client";
 import { usePoll, useSettled } from "../api/hooks";
 import { may } from "../api/session";
-import type { ZoneShape } from "../api/types";
+import type { Narrowed, Schema, ZoneShape } from "../api/types";
 
 export const ZONES_MAX = 1000;
 
-interface ZonesInView {
-  features: ZoneShape[];
-  truncated: boolean;
-}
+export type ZoneShapes = Narrowed<Schema<"ZoneShapes">, { features: ZoneShape[] }>;
 
 function boxOf(map: Leaflet): string {
   const view = map.getBounds().pad(0.2);
@@ -25,7 +22,7 @@ function boxOf(map: Leaflet): string {
 }
 
 /** The zones of the previous view stay until the new ones arrive. A new `revision` reloads them. */
-export function useZones(map: Leaflet | undefined, revision = ""): ZonesInView | undefined {
+export function useZones(map: Leaflet | undefined, revision = ""): ZoneShapes | undefined {
   const [box, setBox] = useState("");
   useEffect(() => {
     if (!map) return;
@@ -37,7 +34,7 @@ export function useZones(map: Leaflet | undefined, revision = ""): ZonesInView |
   const bbox = useSettled(box);
   const url = path("zone-shapes", { bbox, limit: ZONES_MAX });
   const key = bbox && may("listZoneShapes") ? url + revision : null;
-  const { data } = usePoll(key, () => get<ZonesInView>(url), 15_000);
+  const { data } = usePoll(key, () => get<ZoneShapes>(url), 15_000);
   const last = useRef(data);
   last.current = data ?? last.current;
   return last.current;

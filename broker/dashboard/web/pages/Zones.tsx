@@ -10,10 +10,10 @@ import {
 } from "../api/definitions";
 import { useAction, useDraft, useGet, usePoll } from "../api/hooks";
 import { may } from "../api/session";
-import type { LonLat, ZoneShape } from "../api/types";
+import type { LonLat, Schema } from "../api/types";
 import { useRemembered, useSaved } from "../drafts";
 import { ringsOf } from "../map/shapes";
-import { ZONES_MAX } from "../map/useZones";
+import { ZONES_MAX, type ZoneShapes } from "../map/useZones";
 import { usePositions } from "../map/usePositions";
 import { VehicleMap } from "../map/VehicleMap";
 import { href } from "../router";
@@ -21,18 +21,25 @@ import { FileField } from "../ui/FileField";
 import { count, number } from "../ui/format";
 import { FormDialog } from "../ui/FormDialog";
 import { Choice, ConfirmButton, DECIMAL_NUMBER, Field, Form } from "../ui/forms";
-import { Card, Empty, Failure, PageHead, Table, When } from "../ui/parts";
+import { Card, Empty, Failure, PageHead, Table, Warnings, When } from "../ui/parts";
 
 const SOURCES: [string, string][] = [
   ["map", "Draw on the map"],
   ["file", "From a file"],
 ];
 
-interface Zone {
-  name: string;
-  source: string;
-  features: number;
-  margin_m: number;
+type Zone = Schema<"ZoneSummary">;
+
+interface Draft {
+  /** Without them, the shape comes from a file. */
+  corners?: LonLat[];
+  /** Set by a click on the first corner, and cleared by Undo. The map adds no corner meanwhile. */
+  isClosed?: boolean;
+}
+
+function describeDraft({ corners = [], isClosed }: Draft): string {
+  if (corners.length === 0) return "Click each corner on the map.";
+  return count(corners.length, "corner") + (isClosed ? ", closed" : "");
 }
 
 function geojsonOf(corners: LonLat[] | undefined, file: string): unknown {
@@ -47,13 +54,9 @@ function geojsonOf(corners: LonLat[] | undefined, file: string): unknown {
   }
 }
 
-/** Without `corners`, the shape comes from a file. */
-function NewZone(props: {
-  corners?: LonLat[];
-  setCorners: (corners?: LonLat[]) => void;
-  onClose: () => void;
-}) {
-  const { corners, setCorners, onClose } = props;
+function NewZone(props: { draft: Draft; setDraft: (draft: Draft) => void; onClose: () => void }) {
+  const { draft, setDraft, onClose } = props;
+  const { corners, isClosed } = draft;
   const { values, set, bind } = useDraft({ name: "", margin_m: "", file: "" });
   const { run, clear, busy, error } = useAction();
   // An error is about the input as it was.
@@ -65,7 +68,7 @@ function NewZone(props: {
   };
   const chooseSource = (source: string) => {
     if (corners) set({ file: "" });
-    setCorners(source === "map" ? (corners ?? []) : undefined);
+    setDraft(source === "map" ? { ...draft, corners: corners ?? [] } : {});
   };
   return (
     <Card
@@ -82,13 +85,11 @@ function NewZone(props: {
       <Form onSubmit={() => run(save)}>
         {corners ? (
           <div class="row between">
-            <span>
-              {corners.length ? count(corners.length, "corner") : "Click each corner on the map."}
-            </span>
+            <span>{describeDraft(draft)}</span>
             <button
               type="button"
               disabled={corners.length === 0}
-              onClick={() => setCorners(corners.slice(0, -1))}
+              onClick={() => setDraft({ corners: isClosed ? corners : corners.slice(0, -1) })}
             >
               Undo
             </button>
@@ -173,17 +174,17 @@ function ZoneTable({ zones, onChanged }: { zones: Zone[]; onChanged: () => void 
 
 export function Zones(): VNode {
   const list = usePoll("zones", () => listDefinitions<Zone>("zones"), 3000);
-  const shapes = useGet<{ features: ZoneShape[] }>(
-    path("zone-shapes", { limit: ZONES_MAX }),
-    Infinity,
-  );
+  const shapes = useGet<ZoneShapes>(path("zone-shapes", { limit: ZONES_MAX }), Infinity);
   const positions = usePositions();
-  const [draft, changeDraft] = useRemembered<{ corners?: LonLat[] } | undefined>(
-    "shape",
-    undefined,
-  );
-  const setDraft = (next?: { corners?: LonLat[] }) => changeDraft(() => next);
+  const [draft, changeDraft] = useRemembered<Draft | undefined>("shape", undefined);
+  const setDraft = (next?: Draft) => changeDraft(() => next);
   const corners = draft?.corners;
+  const addCorner = (corner: LonLat) => {
+    if (corners && !draft.isClosed) setDraft({ corners: [...corners, corner] });
+  };
+  const closeShape = () => {
+    if (corners && corners.length >= 3) setDraft({ corners, isClosed: true });
+  };
   const reload = () => {
     list.reload();
     shapes.reload();
@@ -205,14 +206,9 @@ export function Zones(): VNode {
       </PageHead>
       <div class="fleet zones">
         <div class="stack">
-          {draft && (
-            <NewZone
-              corners={corners}
-              setCorners={(next) => setDraft({ corners: next })}
-              onClose={close}
-            />
-          )}
+          {draft && <NewZone draft={draft} setDraft={setDraft} onClose={close} />}
           <Card title="Defined zones" flush>
+            <Warnings texts={list.data?.flatMap(({ problem }) => problem ?? [])} />
             <When of={list}>{(zones) => <ZoneTable zones={zones} onChanged={reload} />}</When>
           </Card>
         </div>
@@ -225,7 +221,8 @@ export function Zones(): VNode {
                 subject={String(features.length)}
                 zoneRevision={JSON.stringify(list.data)}
                 draft={corners}
-                onCorner={corners && ((corner) => setDraft({ corners: [...corners, corner] }))}
+                onCorner={corners && addCorner}
+                onFirstCorner={closeShape}
               />
             )}
           </When>
