@@ -197,10 +197,10 @@ def test_erasure_needs_the_id_and_an_empty_range_erases_nothing(site, open_tab, 
     dialog = page.get_by_role("dialog")
     tab.button("Actions").click()
     tab.button("Erase").click()
+    tab.button("A time range").click()
     tab.fill(Device_id="car2")
     expect(dialog.get_by_role("button", name="Erase")).to_be_disabled()
     tab.fill(Device_id="car1")
-    tab.button("A time range").click()
     dialog.get_by_role("button", name="Erase").click()
     expect(dialog).to_contain_text("Enter two times")
     assert site.get("/v1/devices/car1/trips")["trips"]
@@ -213,6 +213,7 @@ def test_erasure_needs_the_id_and_an_empty_range_erases_nothing(site, open_tab, 
 
     tab.button("Actions").click()
     tab.button("Erase").click()
+    tab.button("The whole device").click()
     tab.fill(Device_id="car1")
     tab.confirm("Erase")
     expect(page.get_by_role("main")).to_contain_text("Not erased: copies")

@@ -73,6 +73,7 @@ def test_an_erasure_reports_what_is_left(site, open_tab):
         page = tab.go(f"fleet/{device}")
         tab.button("Actions").click()
         tab.button("Erase").click()
+        tab.button("The whole device").click()
         tab.fill(Device_id=device)
         page.get_by_label("other keys").set_checked(any_key)
         tab.confirm("Erase")

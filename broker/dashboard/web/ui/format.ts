@@ -127,9 +127,10 @@ export function reading(value: Json): string {
   return typeof value === "number" ? measure(value) : valueText(value);
 }
 
-/** Such as "battery 18, speed 40". */
+/** Such as "battery 18, speed 40". A null, as for a tag that is not set, is left out. */
 export function readings(values: Json): string {
   return leaves(values ?? {})
+    .filter(([, value]) => value !== null)
     .map(([name, value]) => `${name} ${reading(value)}`)
     .join(", ");
 }

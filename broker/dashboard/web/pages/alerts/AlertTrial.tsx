@@ -1,23 +1,15 @@
 // Shows the events that an alert would have had on a stream's stored records.
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { call, path, requireComplete } from "../../api/client";
+import { callQuietly, path, requireComplete } from "../../api/client";
 import { useAction, useDraft, useGet } from "../../api/hooks";
-import type { AlertEvent, JsonObject, Rule } from "../../api/types";
+import type { JsonObject, Schema } from "../../api/types";
 import { count } from "../../ui/format";
 import { Field, Form } from "../../ui/forms";
 import { Card, Failure, Note } from "../../ui/parts";
 import { EventTable } from "./EventTable";
 
-interface Outcome {
-  stream: string;
-  records: number;
-  raised: number;
-  cleared: number;
-  truncated: boolean;
-  unknown_fields: string[];
-  events: AlertEvent[];
-}
+type Outcome = Schema<"AlertTrial">;
 
 function Result({ outcome }: { outcome: Outcome }) {
   const { stream, records, raised, cleared, truncated, events } = outcome;
@@ -40,7 +32,7 @@ function Result({ outcome }: { outcome: Outcome }) {
 }
 
 export function AlertTrial({ alert }: { alert: JsonObject }): VNode {
-  const rules = useGet<{ rules: Rule[] }>(path("rules"), Infinity);
+  const rules = useGet<Schema<"Rules">>(path("rules"), Infinity);
   const streams = new Set(rules.data?.rules.map(({ to }) => to).filter((to) => to !== "$state"));
   const { values, bind } = useDraft({ stream: "", device: "", hours: "1" });
   const [tried, setTried] = useState<{ input: string; outcome: Outcome }>();
@@ -56,7 +48,7 @@ export function AlertTrial({ alert }: { alert: JsonObject }): VNode {
       from: Date.now() - 3_600_000 * Number(values.hours),
     };
     setTried(undefined);
-    const outcome = requireComplete(await call<Outcome>("POST", path("alert-trials"), body));
+    const outcome = requireComplete(await callQuietly<Outcome>("POST", path("alert-trials"), body));
     setTried({ input, outcome });
   };
   return (

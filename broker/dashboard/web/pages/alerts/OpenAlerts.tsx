@@ -2,18 +2,13 @@ import type { ComponentChildren, VNode } from "preact";
 import { call, path } from "../../api/client";
 import { useAction, useGet, usePoll, useHasMoved } from "../../api/hooks";
 import { may } from "../../api/session";
-import type { ClusterAnswer, OpenAlert } from "../../api/types";
+import type { OpenAlert, Schema } from "../../api/types";
 import { Store, useStore } from "../../store";
 import { number, readings } from "../../ui/format";
 import { usePager } from "../../ui/forms";
 import { Card, Count, DeviceLink, Empty, Failure, Table, Time, When } from "../../ui/parts";
 
-type Page = ClusterAnswer & {
-  alerts: OpenAlert[];
-  next: string | null;
-  total?: number;
-  unacknowledged?: number;
-};
+type Page = Schema<"OpenAlerts">;
 
 const acknowledgements = new Store(0);
 

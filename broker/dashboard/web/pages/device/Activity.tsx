@@ -1,18 +1,12 @@
 // A device's trips and alert events in a time range, newest first.
 import type { VNode } from "preact";
-import type { AlertEvent, Trip } from "../../api/types";
+import type { Schema, Trip } from "../../api/types";
 import { count, distance, duration, moment, number, readings, words } from "../../ui/format";
 import { Card, Empty, Note, Table, Warnings, When } from "../../ui/parts";
 import { EventTable } from "../alerts/EventTable";
 import { useRanged, type Range } from "./range";
 
-type Page = {
-  next: string | null;
-  warnings?: string[];
-  left_out?: { samples?: number; from: number; to: number };
-};
-
-function Incomplete({ page }: { page?: Page }) {
+function Incomplete({ page }: { page?: Schema<"Trips"> | Schema<"AlertEvents"> }) {
   const { next, warnings, left_out } = page ?? {};
   return (
     <>
@@ -42,7 +36,7 @@ export function Trips(props: {
   chosen: string;
   choose: (trip: string) => void;
 }): VNode {
-  const page = useRanged<Page & { trips: Trip[] }>(props.id, "trips", props.range);
+  const page = useRanged<Schema<"Trips">>(props.id, "trips", props.range);
   const row = (trip: Trip) => {
     const own = rangesOf(trip);
     const isChosen = own === props.chosen;
@@ -65,6 +59,7 @@ export function Trips(props: {
             {[
               trip.reason !== "stopped" && words(trip.reason ?? ""),
               trip.late && "late",
+              trip.undated && "undated",
               trip.tags && readings(trip.tags),
             ]
               .filter(Boolean)
@@ -96,7 +91,7 @@ export function Trips(props: {
 }
 
 export function Events({ id, range }: { id: string; range: Range }): VNode {
-  const page = useRanged<Page & { events: AlertEvent[] }>(id, "events", range);
+  const page = useRanged<Schema<"AlertEvents">>(id, "events", range);
   return (
     <Card title="Events" flush>
       <When of={page}>

@@ -2,13 +2,13 @@ import type { VNode } from "preact";
 import { call, path } from "../../api/client";
 import { useAction, useDraft, useGet } from "../../api/hooks";
 import { may } from "../../api/session";
-import type { Tags } from "../../api/types";
+import type { Schema } from "../../api/types";
 import { Field, Form } from "../../ui/forms";
 import { Card, Empty, Failure, Table, When } from "../../ui/parts";
 
 export function DeviceTags({ id }: { id: string }): VNode {
   const url = path(["devices", id, "tags"]);
-  const loaded = useGet<{ tags: Tags }>(url, 5000);
+  const loaded = useGet<Schema<"Tags">>(url, 5000);
   const { values, set, bind } = useDraft({ key: "", value: "" });
   const { run, busy, error } = useAction();
   const mayEdit = may("updateTags");

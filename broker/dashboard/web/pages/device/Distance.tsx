@@ -2,23 +2,13 @@
 import type { VNode } from "preact";
 import { get, isOutage } from "../../api/client";
 import { asError } from "../../api/hooks";
-import { distance, moment } from "../../ui/format";
+import type { Schema } from "../../api/types";
+import { count, distance, duration, moment } from "../../ui/format";
 import { Message } from "../../ui/Message";
 import { Card, Facts, Warnings, When } from "../../ui/parts";
 import { isOver, timesOf, useRanged, type Range } from "./range";
 
-interface Measured {
-  to: number;
-  distance_m: number | null;
-  // An older node gives no bounds.
-  distance_min_m?: number;
-  distance_max_m?: number;
-  distance_source: string | null;
-  status: string;
-  reported_until: number | null;
-  warnings?: string[];
-}
-
+type Measured = Schema<"Distance">;
 type Answer = Measured | { refusal: string };
 
 /** Returns a refusal as data, because usePoll() would repeat a failed request every 2 seconds. */
@@ -49,6 +39,12 @@ function describeBounds(measured: Measured): string {
   return `${distance(min)} to ${distance(max)}`;
 }
 
+function describeGaps({ gaps }: Measured): string | null {
+  if (gaps.length === 0) return null;
+  const ms = gaps.reduce((sum, { from, to }) => sum + to - from, 0);
+  return `${duration(ms / 1000)}, in ${count(gaps.length, "gap")}`;
+}
+
 export function Distance({ id, range }: { id: string; range: Range }): VNode {
   const loaded = useRanged(id, "distance", range, {}, readDistance);
   const measured = loaded.data && "status" in loaded.data ? loaded.data : undefined;
@@ -74,6 +70,7 @@ export function Distance({ id, range }: { id: string; range: Range }): VNode {
                   ["Source", answer.distance_source ?? "no odometer or positions"],
                   ["Status", describeStatus(answer, range)],
                   ["Bounds", describeBounds(answer)],
+                  ["Without data", describeGaps(answer)],
                 ]}
               />
             )

@@ -3,6 +3,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { call, path } from "../../api/client";
 import { useFields } from "../../api/hooks";
+import type { Schema } from "../../api/types";
 import { number, words } from "../../ui/format";
 import { Check, Choice, ConfirmDialog, Field } from "../../ui/forms";
 import { Message } from "../../ui/Message";
@@ -14,11 +15,7 @@ const SCOPES: [string, string][] = [
   ["range", "A time range"],
 ];
 
-export interface Erasure {
-  known: boolean;
-  erased: Record<string, number>;
-  left: { kind: string; count: number | null; names: string[]; reason: string }[];
-}
+export type Erasure = Schema<"DeviceErased">;
 
 export function ErasureResult({ known, erased, left }: Erasure): VNode {
   const counts = Object.entries(erased)
@@ -49,7 +46,7 @@ export function EraseDialog(props: {
   onClose: () => void;
 }): VNode {
   const { id, onErased, onClose } = props;
-  const { values, set, bind } = useFields({ scope: "all", from: "", to: "", typed: "" });
+  const { values, set, bind } = useFields({ scope: "", from: "", to: "", typed: "" });
   const isWhole = values.scope === "all";
   const [anyKey, setAnyKey] = useState(false);
   const erase = async () => {
@@ -61,7 +58,7 @@ export function EraseDialog(props: {
       title="Erase this device's data?"
       verb="Erase"
       isDestructive
-      isIncomplete={values.typed !== id}
+      isIncomplete={!values.scope || values.typed !== id}
       work={erase}
       onClose={onClose}
     >
@@ -74,16 +71,22 @@ export function EraseDialog(props: {
             set={(scope) => set({ scope })}
           />
         </div>
-        <p>
-          This erases the{" "}
-          {isWhole
-            ? "session, state, tags, commands, alerts, trips and records"
-            : "records, reported values, trips and ended commands"}{" "}
-          of <code>{id}</code>
-          {!isWhole && " between two local times"}. <strong>It cannot be undone.</strong> Sinks and
-          backups keep their copies.
-        </p>
-        {!isWhole && (
+        {values.scope ? (
+          <p>
+            This erases the{" "}
+            {isWhole
+              ? "session, state, tags, commands, alerts, trips and records"
+              : "records, reported values, trips and ended commands"}{" "}
+            of <code>{id}</code>
+            {!isWhole && " between two local times"}. <strong>It cannot be undone.</strong> Sinks
+            and backups keep their copies.
+          </p>
+        ) : (
+          <p>
+            Choose what to erase of <code>{id}</code>.
+          </p>
+        )}
+        {values.scope === "range" && (
           <>
             <Field label="From">
               <input type="datetime-local" step={1} {...bind("from")} />

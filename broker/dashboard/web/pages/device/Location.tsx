@@ -3,13 +3,14 @@ import type { VNode } from "preact";
 import { useCallback, useMemo } from "preact/hooks";
 import { getText, path } from "../../api/client";
 import { useAction } from "../../api/hooks";
-import type { Device, DeviceState, Json, LonLat, Position } from "../../api/types";
+import type { Device, DeviceState, LonLat, Narrowed, Position, Schema } from "../../api/types";
 import { VehicleMap } from "../../map/VehicleMap";
 import { useStore } from "../../store";
 import { download } from "../../ui/download";
 import { leaves, number, reading } from "../../ui/format";
 import { Card, Empty, Failure, Note, Time, Warnings } from "../../ui/parts";
 import { HISTORY_POINTS, timesOf, useRanged, type Cursor, type Range } from "./range";
+import { useRecordedSignals, type SignalHistory } from "./recordedSignals";
 import { Replay } from "./Replay";
 import { speedName } from "./signalNames";
 
@@ -17,11 +18,7 @@ const DOWNLOAD_POINTS = 10_000;
 const TRUNCATED = "The track is incomplete. Choose a shorter range.";
 const FORMATS = { GeoJSON: "application/geo+json", GPX: "application/gpx+xml", CSV: "text/csv" };
 
-interface Track {
-  geometry: { coordinates: LonLat[] };
-  properties: { times: number[]; truncated?: boolean };
-  warnings?: string[];
-}
+type Track = Narrowed<Schema<"Track">, { geometry: { coordinates: LonLat[] } }>;
 
 function Downloads({ id, range }: { id: string; range: Range }) {
   const { run, busy, error } = useAction();
@@ -69,8 +66,10 @@ function positionsOf(track?: Track): Position[] {
 
 /** Describes the last speed up to the time `at`, as its chart does. Loads nothing without a time. */
 function useSpeed(id: string, state: DeviceState, range: Range, at?: number): string | undefined {
-  const name = speedName(leaves(state.reported));
-  const { data } = useRanged<{ signals: Record<string, [number, Json][]> }>(
+  const reported = speedName(leaves(state.reported));
+  const recorded = useRecordedSignals(!reported && at !== undefined ? id : null, range);
+  const name = reported ?? speedName(recorded);
+  const { data } = useRanged<SignalHistory>(
     name && at !== undefined ? id : null,
     "history",
     range,

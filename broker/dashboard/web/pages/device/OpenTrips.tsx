@@ -3,12 +3,12 @@ import type { VNode } from "preact";
 import { call, get, path } from "../../api/client";
 import { useGet } from "../../api/hooks";
 import { may } from "../../api/session";
-import type { Trip } from "../../api/types";
+import type { Schema } from "../../api/types";
 import { distance, moment, readings } from "../../ui/format";
 import { ConfirmButton } from "../../ui/forms";
 import { Card, Table } from "../../ui/parts";
 
-type Page = { trips: Omit<Trip, "ended_at">[] };
+type Page = Schema<"OpenTrips">;
 
 export function OpenTrips({ id }: { id: string }): VNode | null {
   const url = path("open-trips", { device: id });
@@ -25,10 +25,12 @@ export function OpenTrips({ id }: { id: string }): VNode | null {
   return (
     <Card title="Open trips" flush>
       <Table wraps columns={["Trip", "Start", "Distance", "Tags", "Actions>"]}>
-        {data.trips.map(({ trip, started_at, distance_m, distance_source, tags }) => (
+        {data.trips.map(({ trip, started_at, undated, distance_m, distance_source, tags }) => (
           <tr key={`${trip}/${started_at}`}>
             <td>{trip}</td>
-            <td>{moment(started_at)}</td>
+            <td>
+              {moment(started_at)} {undated && <small>undated</small>}
+            </td>
             <td>{distance(distance_m, distance_source)}</td>
             <td class="text">{tags && readings(tags)}</td>
             <td class="number">

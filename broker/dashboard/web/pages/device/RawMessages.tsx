@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { get, getOrNull, path } from "../../api/client";
 import { usePoll } from "../../api/hooks";
-import type { RecordPage, Rule } from "../../api/types";
+import type { Narrowed, RecordPage, Rule, Schema } from "../../api/types";
 import { href } from "../../router";
 
 /** As in the history, a stream comes first if its rule shares a topic with a rule for the state. */
@@ -15,7 +15,7 @@ function streamsOf(rules: Rule[]): string[] {
 
 /** Returns null if no rule's stream has a record with the id as its key. */
 async function findStream(id: string): Promise<string | null> {
-  const { rules } = await get<{ rules: Rule[] }>(path("rules"));
+  const { rules } = await get<Narrowed<Schema<"Rules">, { rules: Rule[] }>>(path("rules"));
   let undecided: string | null = null;
   for (const stream of streamsOf(rules)) {
     const query = { key: id, from: "earliest", limit: 1 };

@@ -1,6 +1,6 @@
 // Charts of a device's numeric fields: its history, continued with its state.
 import type { ComponentProps, VNode } from "preact";
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import type { DeviceState, Json } from "../../api/types";
 import { useParameter } from "../../router";
 import { useStore } from "../../store";
@@ -9,6 +9,7 @@ import { leaves } from "../../ui/format";
 import { Card, Note, Warnings } from "../../ui/parts";
 import { findOutliers } from "./outliers";
 import { HISTORY_POINTS, timesOf, useRanged, type Cursor, type Range } from "./range";
+import { useRecordedSignals, type SignalHistory } from "./recordedSignals";
 import { NOT_A_SIGNAL } from "./signalNames";
 
 const WINDOW_MS = 600_000;
@@ -86,22 +87,21 @@ export function Signals({
 }): VNode | null {
   const [live, setLive] = useState<Points>(new Map());
   useEffect(() => setLive((points) => withState(points, state)), [state]);
-  const names = useMemo(() => {
-    const signals = [...live.keys()].filter((name) => !NOT_A_SIGNAL.test(name));
-    const isSpeed = (name: string) => Number(/speed$/i.test(name));
-    return signals.sort((a, b) => isSpeed(b) - isSpeed(a)).slice(0, FIELDS_MAX);
-  }, [live]);
+  const recorded = useRecordedSignals(id, range).map(([name]) => name);
+  const isSpeed = (name: string) => Number(/speed$/i.test(name));
+  const names = [...new Set([...live.keys(), ...recorded])]
+    .filter((name) => !NOT_A_SIGNAL.test(name))
+    .sort((a, b) => isSpeed(b) - isSpeed(a))
+    .slice(0, FIELDS_MAX);
   const usual = names.slice(0, SHOWN_AT_FIRST);
   const [chosen, setChosen] = useParameter("charts", usual.map(encodeURIComponent).join());
   const shown = names.filter((name) => chosen.split(",").includes(encodeURIComponent(name)));
   // A comma separates the names in the request.
   const signals = shown.filter((name) => !name.includes(",")).join();
-  const history = useRanged<{
-    signals: Record<string, [number, Json][]>;
-    thinned: boolean;
-    truncated: boolean;
-    warnings?: string[];
-  }>(signals ? id : null, "history", range, { signals, points: HISTORY_POINTS });
+  const history = useRanged<SignalHistory>(signals ? id : null, "history", range, {
+    signals,
+    points: HISTORY_POINTS,
+  });
   const past = new Map(Object.entries(history.data?.signals ?? {}));
   if (names.length === 0) return null;
   const toggle = (name: string) => {
