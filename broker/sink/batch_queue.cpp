@@ -116,7 +116,10 @@ std::vector<BatchItem> BatchQueue::on_attempt(std::vector<BatchItem> batch,
     pending.clear();
     set_key_aside(order_key(batch.back()), now);
   }
-  if (!batch.empty()) back_off_.reset();
+  if (!batch.empty()) {
+    back_off_.reset();
+    throttle_.on_accepted();
+  }
   for (const BatchItem& item : batch) release_key(item.key_hash, now);
   if (!pending.empty()) schedule_retry(std::move(pending), attempt, now);
   if (now >= forget_odd_keys_at_ && deadline_of(tracks_[odd]) == Instant::never())
@@ -133,7 +136,8 @@ void BatchQueue::schedule_retry(std::vector<BatchItem> batch, const BatchAttempt
                                std::make_move_iterator(batch.end()));
     batch.erase(middle, batch.end());
   } else if (!attempt.error.empty()) {
-    const Duration asked = std::min<Duration>(attempt.retry_after, retry_after_max);
+    Duration asked = std::min<Duration>(attempt.retry_after, retry_after_max);
+    if (attempt.is_throttled && asked == Duration{0}) asked = throttle_.on_refused(now);
     retry_at_ = now + std::max(asked, back_off_.next(rng_));
   }
   track.retries.push_back(std::move(batch));

@@ -20,6 +20,7 @@
 #include <boost/unordered/unordered_flat_set.hpp>
 
 #include "broker/sink/sink_feed.hpp"
+#include "broker/sink/throttle_wait.hpp"
 #include "storage/base/back_off.hpp"
 #include "storage/base/bytes.hpp"
 
@@ -46,9 +47,10 @@ struct BatchItem {
 
 // What became of the items that are still pending after a request.
 struct BatchAttempt {
-  Bytes error{};             // Empty if they can be sent at once.
-  bool is_rejected = false;  // Set if at least one of them will never be accepted.
-  Duration retry_after{0};   // The wait that the service asks for.
+  Bytes error{};              // Empty if they can be sent at once.
+  bool is_rejected = false;   // Set if at least one of them will never be accepted.
+  Duration retry_after{0};    // The wait that the service asks for.
+  bool is_throttled = false;  // Set if the service limits the rate of requests.
 };
 
 struct BatchLimits {
@@ -106,6 +108,7 @@ class BatchQueue {
   const BatchLimits limits_;
   Rng rng_;
   BackOff back_off_{Millis{100}, Seconds{5}};
+  ThrottleWait throttle_;
   std::array<Track, 2> tracks_;
   std::size_t current_ = usual;  // The track of the latest batch.
   boost::unordered_flat_set<std::uint64_t> odd_keys_;

@@ -14,6 +14,7 @@
 #include "broker/sink/encoding/parquet_writer.hpp"
 #include "broker/sink/postgres/pg_table.hpp"
 #include "broker/sink/s3/upload_journal.hpp"
+#include "broker/sink/service/service_transport.hpp"
 #include "broker/sink/service/sink_service.hpp"
 #include "broker/text/json/exact_json.hpp"
 #include "broker/text/take_until.hpp"
@@ -60,13 +61,14 @@ void try_services(const SinkRecord& record, BytesView response) {
       {"c", Bytes{fuzzed_sinks}}, [](const std::string&) { return std::vector<SourceFile>{}; });
   static const Cancellation cancellation;
   NARU_CHECK(outcome.problems.empty());
+  NARU_CHECK(parse_retry_after(response, 1'800'000'000'000) >= Duration{0});
   for (const SinkConfig& sink : outcome.config.sinks) {
     const auto service = make_service_of(sink);
     for (const int status : {200, 400}) {
       BatchItem item;
       if (!service->encode({}, record, item.data)) continue;
       FuzzedService http;
-      http.reply = {status, {}, Bytes{response}, {{"retry-after", Bytes{response}}}};
+      http.reply = {status, {}, Bytes{response}};
       http.lines = kind_of(sink).name == "opensearch" ? 2 : 1;
       const BatchAttempt attempt = service->deliver({http, cancellation}, {&item, 1});
       NARU_CHECK(broker::is_utf8(attempt.error));

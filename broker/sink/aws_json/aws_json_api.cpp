@@ -30,7 +30,7 @@ BatchAttempt judge_aws_failure(const HttpReply& reply) {
   if (reply.status == 413 || parse_aws_error(reply.body).code.ends_with("BatchRequestTooLong")) {
     return {describe_aws_reply(reply), true};
   }
-  return retry_later(reply, describe_aws_reply(reply));
+  return {describe_aws_reply(reply)};
 }
 
 std::vector<BytesView> json_array_member(BytesView object, const Bytes& name) {

@@ -136,6 +136,7 @@ void ServiceTarget::start_request(Channel& channel, std::vector<BatchItem> batch
   run_blocking(
       [this, http = channel.transport.get(), batch = std::move(batch)]() mutable {
         BatchAttempt attempt = service_->deliver({*http, cancellation_}, batch);
+        http->add_asked_wait(attempt);
         return Outcome{std::move(batch), std::move(attempt)};
       },
       [this, &channel](Outcome outcome) {

@@ -2,10 +2,13 @@
 #include "broker/sink/service/service_transport.hpp"
 
 #include <algorithm>
+#include <charconv>
+#include <utility>
 
 #include "broker/net/aws/aws_documents.hpp"
 #include "broker/sink/service/service_setup.hpp"
 #include "broker/text/ascii_case.hpp"
+#include "broker/text/time_text.hpp"
 #include "storage/base/base64.hpp"
 
 namespace naru::broker {
@@ -25,6 +28,13 @@ void hide_secret(Bytes& text, BytesView secret) {
 }
 
 }  // namespace
+
+Duration parse_retry_after(BytesView text, WallMillis now) {
+  std::uint32_t seconds = 0;
+  if (std::from_chars(text.begin(), text.end(), seconds).ptr == text.end()) return Seconds{seconds};
+  const auto at = parse_time_text(text);
+  return Millis{at ? std::max<std::int64_t>(*at - static_cast<std::int64_t>(now), 0) : 0};
+}
 
 AwsAccess aws_access_of(const ServiceConfig& config) {
   AwsAccess access = static_cast<const AwsAccess&>(config);
@@ -71,6 +81,9 @@ HttpReply ServiceTransport::perform(HttpCall call) {
   }
   HttpReply reply = session_.perform(std::move(call));
   if (reply.is_success()) return reply;
+  is_throttled_ = is_throttled_ || reply.status == 429;
+  retry_after_ =
+      std::max(retry_after_, parse_retry_after(reply.header("retry-after"), SystemClock{}.wall()));
   if (!signs_as_.empty() && reply.status >= 400 && reply.status <= 403) {
     const Bytes code = parse_aws_error(reply.body).code;
     if (reply.status != 400 || code.starts_with("ExpiredToken") || code.starts_with("Invalid") ||
@@ -81,6 +94,11 @@ HttpReply ServiceTransport::perform(HttpCall call) {
   hide_secret(reply.body, session_token);
   for (const Bytes& secret : secrets_) hide_secret(reply.body, secret);
   return reply;
+}
+
+void ServiceTransport::add_asked_wait(BatchAttempt& attempt) {
+  attempt.retry_after = std::exchange(retry_after_, {});
+  attempt.is_throttled = std::exchange(is_throttled_, false);
 }
 
 }  // namespace naru::broker

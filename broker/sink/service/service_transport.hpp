@@ -7,6 +7,7 @@
 #pragma once
 
 #include "broker/net/aws/credential_chain.hpp"
+#include "broker/sink/batch_queue.hpp"
 #include "broker/sink/service/service_config.hpp"
 
 namespace naru::broker {
@@ -18,6 +19,8 @@ class ServiceTransport final : public HttpTransport {
                    const Cancellation& cancellation);
 
   HttpReply perform(HttpCall call) override;
+  // Adds the wait that the replies since the previous call have asked for.
+  void add_asked_wait(BatchAttempt& attempt);
 
  private:
   HttpSession session_;
@@ -25,7 +28,12 @@ class ServiceTransport final : public HttpTransport {
   AwsCredentialCache& credentials_;
   HttpHeaders headers_;
   std::vector<Bytes> secrets_;
+  Duration retry_after_{0};
+  bool is_throttled_ = false;  // Set by status 429; cleared by add_asked_wait().
 };
+
+// Reads the header Retry-After, which has seconds or a date. Returns zero for another text.
+Duration parse_retry_after(BytesView text, WallMillis now);
 
 // Returns the options with which the sink's requests are signed.
 AwsAccess aws_access_of(const ServiceConfig& config);

@@ -3,9 +3,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
-
-#include "broker/text/time_text.hpp"
 
 namespace naru::broker {
 namespace {
@@ -45,23 +42,11 @@ BatchAttempt accept_all(std::span<BatchItem> items) {
   return {};
 }
 
-BatchAttempt retry_later(const HttpReply& reply, Bytes error) {
-  BatchAttempt attempt{std::move(error)};
-  const BytesView asked = reply.header("retry-after");
-  std::uint32_t seconds = 0;
-  if (std::from_chars(asked.begin(), asked.end(), seconds).ptr == asked.end()) {
-    attempt.retry_after = Seconds{seconds};
-  } else if (const auto at = parse_time_text(asked)) {
-    attempt.retry_after = Millis{*at - static_cast<std::int64_t>(SystemClock{}.wall())};
-  }
-  return attempt;
-}
-
 BatchAttempt judge_by_status(const HttpReply& reply, std::span<BatchItem> items) {
   if (reply.is_success()) return accept_all(items);
   const bool blames_body = reply.status == 400 || reply.status == 413 || reply.status == 422;
   if (blames_body && !is_tls_complaint(reply, items)) return {describe_reply(reply), true};
-  return retry_later(reply, describe_reply(reply));
+  return {describe_reply(reply)};
 }
 
 Result<Bytes> judge_empty_batch(const HttpReply& reply) {

@@ -75,8 +75,6 @@ std::unique_ptr<SinkService> make_service(ServiceSetup& setup) {
 Bytes join_items(std::span<const BatchItem> items, BytesView open = {}, BytesView separator = {},
                  BytesView close = {});
 BatchAttempt accept_all(std::span<BatchItem> items);
-// The batch is sent again, after the time in the reply's Retry-After if it has one.
-BatchAttempt retry_later(const HttpReply& reply, Bytes error);
 // 2xx delivers the items. A 4xx that concerns the body rejects the batch. All else is retried.
 BatchAttempt judge_by_status(const HttpReply& reply, std::span<BatchItem> items);
 // For a test that has sent an empty batch, which a service may accept or reject with 400.

@@ -114,6 +114,33 @@ TEST_CASE("A batch waits to fill, and a retry waits as long as the service asks"
   CHECK(queue.deadline() == later + BatchQueue::retry_after_max);
 }
 
+TEST_CASE("A service that limits the rate gets its full rate, and few refused requests", "[sink]") {
+  // A bucket of 60 requests, which gains one in each period. ntfy's period is 5 s.
+  const Duration period = GENERATE(Millis{50}, Millis{5000}, Millis{20'000});
+  const Duration span = Seconds{1800};
+  BatchQueue queue{{.records = 1, .bytes = 100}, Rng{1}};
+  const Instant start{Seconds{10'000}};
+  Instant empty_at = start - 60 * period;
+  std::int64_t accepted = 0, refused = 0;
+  queue.add(item_at(1), start);
+  for (Instant now = start; now < start + span; now = std::max(now, queue.deadline())) {
+    std::vector<BatchItem> batch = queue.next(now);
+    empty_at = std::max(empty_at, now - 60 * period);
+    if (empty_at + period > now) {
+      ++refused;
+      queue.on_attempt(std::move(batch), {.error = "429", .is_throttled = true}, now);
+      continue;
+    }
+    empty_at = empty_at + period;
+    ++accepted;
+    batch.at(0).fate = Fate::delivered;
+    queue.on_attempt(std::move(batch), {}, now);
+    queue.add(item_at(1), now);
+  }
+  CHECK(accepted >= span / period);
+  CHECK(refused <= span / std::max(period, ThrottleWait::wait_min) * 5 / 4 + 10);
+}
+
 TEST_CASE("A mark covers the stored records, but not rejected ones or a new stream's", "[sink]") {
   DeliveryMark mark;
   for (const std::uint64_t offset : {1u, 2u, 3u}) mark.add(item_at(offset), offset == 2);
