@@ -4,6 +4,7 @@
 #include "broker/mqtt/topics.hpp"
 #include "broker/text/json/device_json.hpp"
 #include "broker/text/json/json_object_writer.hpp"
+#include "broker/text/percent.hpp"
 
 namespace naru::broker {
 namespace {
@@ -62,6 +63,14 @@ Result<TextTemplate> TextTemplate::for_body(KeyTemplate parsed) {
   return made;
 }
 
+TextTemplate TextTemplate::for_form(KeyTemplate parsed) {
+  TextTemplate made{std::move(parsed)};
+  for (const KeyTemplate::Part& part : made.parsed_.parts()) {
+    if (std::holds_alternative<Expression>(part)) made.forms_.push_back(Form::percent_encoded);
+  }
+  return made;
+}
+
 bool TextTemplate::makes_json() const {
   const Bytes* const start = std::get_if<Bytes>(&parsed_.parts().front());
   return start != nullptr && (start->starts_with('{') || start->starts_with('['));
@@ -83,7 +92,7 @@ Result<void> TextTemplate::append(Bytes& out, const Value& value, Form form) {
     append_json_text(quoted, text);
     text = quoted.substr(1, quoted.size() - 2);
   }
-  out += text;
+  out += form == Form::percent_encoded ? percent_encode(text) : text;
   return {};
 }
 

@@ -17,6 +17,8 @@ class TextTemplate {
   // A text that begins with '{' or '[' is JSON. A value then becomes a JSON value, or a part of the
   // string in which it stands.
   static Result<TextTemplate> for_body(KeyTemplate parsed);
+  // For application/x-www-form-urlencoded: each value is percent-encoded.
+  static TextTemplate for_form(KeyTemplate parsed);
 
   // Fails if an expression has a fault, or is null where text is needed.
   // REQUIRES: the scope has the values of fields().
@@ -28,7 +30,7 @@ class TextTemplate {
   bool makes_json() const;
 
  private:
-  enum class Form : std::uint8_t { topic_level, text, json_value, json_string };
+  enum class Form : std::uint8_t { topic_level, text, json_value, json_string, percent_encoded };
 
   explicit TextTemplate(KeyTemplate parsed) : parsed_(std::move(parsed)) {}
   static Result<void> append(Bytes& out, const Value& value, Form form);

@@ -1,8 +1,11 @@
 // broker/sink/webhook/webhook_sink.cpp
 #include "broker/sink/webhook/webhook_sink.hpp"
 
+#include <algorithm>
+
 #include "broker/rules/text_template.hpp"
 #include "broker/sink/record_json.hpp"
+#include "broker/text/ascii_case.hpp"
 #include "broker/text/digest.hpp"
 #include "broker/text/hex.hpp"
 #include "broker/text/take_until.hpp"
@@ -10,12 +13,20 @@
 namespace naru::broker {
 namespace {
 
+bool names_form_type(BytesView header_option) {
+  const auto header = parse_header_option(ascii_lower(header_option));
+  return header && header->first == "content-type" &&
+         header->second.starts_with("application/x-www-form-urlencoded");
+}
+
 // Returns nothing if the option is not set, or is wrong.
 std::optional<TextTemplate> read_body_template(ServiceSetup& setup) {
   if (setup.config.body_template.empty()) return std::nullopt;
   std::optional<KeyTemplate> parsed =
       setup.key_template("body_template", setup.config.body_template);
   if (!parsed) return std::nullopt;
+  if (std::ranges::any_of(setup.config.headers, names_form_type))
+    return TextTemplate::for_form(std::move(*parsed));
   Result<TextTemplate> made = TextTemplate::for_body(std::move(*parsed));
   if (made) return std::move(*made);
   setup.fail("body_template is wrong: " + made.error().text);

@@ -1,6 +1,7 @@
 """`body_template` of `sink http`."""
 
 import json
+import urllib.parse
 
 from kafka_checks import await_drained
 from sink_destinations import STREAM, dead_letters, sections
@@ -58,3 +59,15 @@ def test_only_a_valid_template_can_be_defined(scripted, start_broker):
         status, answer = put(template)
         assert status == 400 and "body_template" in answer["error"] and words in answer["error"]
     assert put("${note}")[0] == 201
+
+
+def test_values_cannot_change_the_fields_of_a_form(scripted, start_broker, join):
+    server = scripted()
+    form = "header content-type Application/X-WWW-Form-Urlencoded; charset=utf-8"
+    options = f"url {server.url}\n{form}\nbody_template To=%2B1555&Body=${{note}}"
+    broker = start_broker("", sections("http", options))
+    note = "5 % + ü&To=+1666"
+    join(broker).publish("report/car1", json.dumps({"note": note}), 1)
+    await_drained(broker)
+    [request] = server.requests
+    assert urllib.parse.parse_qs(request.body.decode()) == {"To": ["+1555"], "Body": [note]}
