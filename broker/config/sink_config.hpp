@@ -28,6 +28,7 @@ enum class SinkKind : std::uint8_t { kafka, file, service };
 // In the order of their words.
 enum class Compression : std::uint8_t { none, gzip, snappy, lz4, zstd };
 enum class UnfitRecord : std::uint8_t { dead_letter, stall, always_dead_letter };
+enum class SinkStart : std::uint8_t { earliest, latest };
 
 // Set only for a sink that was defined through the API.
 struct SinkConfinement {
@@ -42,6 +43,7 @@ struct SinkConfig : KafkaAccess, FileLayout, SinkConfinement {
   std::string name;
   SinkKind kind = SinkKind::kafka;
   std::string from;  // The name of a stream.
+  SinkStart start_at = SinkStart::earliest;
   std::uint64_t in_flight_records = 0, in_flight_bytes = 0;
   Compression compression = Compression::none;
 

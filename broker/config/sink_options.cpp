@@ -31,13 +31,15 @@ constexpr ServiceKind (*service_kind_makers[])() = {
 constexpr std::string_view compression_words = "none gzip snappy lz4 zstd";
 
 // clang-format off
-const OptionRow<SinkConfig> from_row = option<&SinkConfig::from>({.key = "from", .help = "Stream to deliver, starting at its oldest record."});
+const OptionRow<SinkConfig> from_row = option<&SinkConfig::from>({.key = "from", .help = "Stream to deliver."});
+const OptionRow<SinkConfig> start_row = option<&SinkConfig::start_at>({.key = "start_at", .type = word, .default_text = "earliest", .words = "earliest latest", .help = "Where a new sink starts: at the stream's oldest record, or after its newest. A sink that has started continues where it stopped."});
 const OptionRow<SinkConfig> bytes_row = option<&SinkConfig::in_flight_bytes>({.key = "in_flight_bytes", .type = bytes, .default_text = "16M", .min = 1024, .max = 1LL << 30, .help = "Maximum bytes of uncommitted records, which bounds the sink's memory while its target is unreachable. One record is always allowed."});
 
 std::vector<OptionRow<SinkConfig>> file_options() {
   using S = SinkConfig;
   std::vector<OptionRow<S>> rows = {
     from_row,
+    start_row,
     option<&S::directory>({.key = "directory", .help = "Output directory; created if missing."}),
   };
   std::ranges::copy(file_layout_options<S>("64M", "none"), std::back_inserter(rows));
@@ -62,6 +64,7 @@ std::vector<OptionRow<SinkConfig>> kafka_options() {
   using S = SinkConfig;
   return with_kafka_access<S>({
     from_row,
+    start_row,
     option<&S::topic>({.key = "topic", .help = "Kafka topic. A template with ${client_id}, ${topic[N]} (level N of the MQTT topic, from 0) and ${field} or ${field.sub} of a JSON payload, such as message-${type}."}),
     option<&S::headers>({.key = "header", .repeats = true, .help = "Additional Kafka header: a name and a template as for topic, such as 'vehicle ${device_no}'. The header is omitted if a field is missing or the value exceeds 512 bytes."}),
     option<&S::compression>({.key = "compression", .type = word, .default_text = "lz4", .words = compression_words, .help = "Compression of record batches."}),
@@ -82,7 +85,7 @@ std::vector<SinkOptionRow> sink_rows_of(const std::vector<OptionRow<SinkConfig>>
 }
 
 SinkKindRow row_of_service(const ServiceKind& kind) {
-  std::vector<SinkOptionRow> rows = sink_rows_of({from_row});
+  std::vector<SinkOptionRow> rows = sink_rows_of({from_row, start_row});
   for (const OptionRow<ServiceConfig>& row : kind.options) {
     rows.push_back(
         {row.spec,

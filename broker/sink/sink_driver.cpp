@@ -1,6 +1,7 @@
 #include "broker/sink/sink_driver.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "storage/base/byte_reader.hpp"
@@ -12,7 +13,25 @@
 namespace naru::broker {
 
 namespace {
-constexpr Millis outdated_burial_wait{100};  // For the erasure to commit.
+constexpr Millis outdated_burial_wait{100};         // For the erasure to commit.
+constexpr Duration first_commit_wait = Seconds{1};  // When the store had no room.
+
+// A binary search. A record that cannot be read counts as new, so that it is not skipped.
+std::uint64_t first_offset_since(const storage::KvStore& store, BytesView stream,
+                                 const SinkLane& lane, WallMillis since) {
+  const auto is_older = [&](std::uint64_t offset) {
+    const auto at =
+        store.scan(storage::Family::stream, storage::stream_key(lane.lane, stream, offset),
+                   storage::stream_key(lane.lane, stream, lane.end));
+    storage::StreamRow row;
+    storage::MessageView message;
+    return at->valid() && storage::decode_row(at->value(), row) && row.message &&
+           storage::decode_message(*row.message, message) && message.stamp.received_at < since;
+  };
+  const auto offsets = std::views::iota(lane.first, lane.end);
+  const auto first_new = std::ranges::partition_point(offsets, is_older);
+  return first_new == offsets.end() ? lane.end : *first_new;
+}
 }  // namespace
 
 SinkFacts facts_of(const SinkPlan& plan) {
@@ -146,6 +165,7 @@ bool SinkDriver::read_ahead(LaneId lane) {
 void SinkDriver::perform(SinkCore::Look) {
   host_.look_at_lanes(plan_.identity, [this](std::vector<SinkLane> lanes) {
     loop_.post([this, lanes = std::move(lanes)]() mutable {
+      if (commit_first_offsets(lanes)) return;
       zones_ = {host_.rules(), plan_.identity.stream};
       filter_.on_lanes(lanes);
       if (fence_) fence_->screen(lanes);
@@ -157,6 +177,24 @@ void SinkDriver::perform(SinkCore::Look) {
       turn();
     });
   });
+}
+
+// An empty lane gets an offset too, or a restart would skip the records that it has got since.
+bool SinkDriver::commit_first_offsets(const std::vector<SinkLane>& lanes) {
+  if (!plan_.skips_before) return false;
+  std::vector<SinkPlace> offsets;
+  for (const SinkLane& lane : lanes) {
+    if (lane.next != 0) continue;
+    offsets.push_back({lane.lane, first_offset_since(host_.store(), plan_.identity.stream, lane,
+                                                     *plan_.skips_before)});
+  }
+  if (offsets.empty()) return false;
+  host_.commit_offsets(plan_.identity, std::move(offsets), [this](bool ok) {
+    loop_.post([this, ok] {
+      loop_.post_after(ok ? Duration{0} : first_commit_wait, [this] { perform(SinkCore::Look{}); });
+    });
+  });
+  return true;
 }
 
 void SinkDriver::pass_samples(const SinkLane& lane) {

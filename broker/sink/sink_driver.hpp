@@ -28,6 +28,8 @@ struct SinkPlan {
   bool paused = false;
   // This node's id. Set only for an exactly-once sink of a replicated cluster.
   std::optional<std::uint64_t> fenced_writer{};
+  // If set, a lane in which the sink has no offset yet starts at the records received from then on.
+  std::optional<WallMillis> skips_before{};
   FaultSwitch<SinkFault> planted{};
 };
 
@@ -80,6 +82,8 @@ class SinkDriver final : private SinkTargetOwner {
   // Returns false if the lane cannot be read yet. The core then repeats its Read.
   bool read_ahead(LaneId lane);
   void perform(SinkCore::Look);
+  // Returns true if it commits a first offset for some lanes, and then repeats the Look.
+  bool commit_first_offsets(const std::vector<SinkLane>& lanes);
   void perform(const SinkCore::Open& open);
   void perform(SinkCore::Close) { target_.reset(); }
   void perform(const SinkCore::Read& read);

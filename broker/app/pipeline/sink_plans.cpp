@@ -98,6 +98,7 @@ SinkLink::Plan plan_of(const SinkConfig& one, const SinkNode& node) {
                        .target = {},
                        .settings = settings_of(one),
                        .records = SinkRecords{std::nullopt}}};
+  if (one.start_at == SinkStart::latest) plan.skips_before = SystemClock{}.wall();
   if (!one.refusal.empty()) {
     plan.make_target = [](io_context&, SinkTargetOwner&, const SinkBatches&) {
       return std::make_unique<RefusedTarget>();

@@ -100,6 +100,8 @@ class SinkPart final : public Part {
                           .settings = {.is_atomic = world_.has("exactly-once")},
                           .records = broker::SinkRecords{std::nullopt}};
     if (rng_.chance(0.4)) plan.settings.records_max = 2 + rng_.below(20);
+    // As with `start_at latest` on a sink that is older than each record.
+    if (plan.settings.records_max % 2 == 1) plan.skips_before = 0;
     if (world_.options().planted == broker::PlantedFault::ignore_target_position)
       plan.planted = broker::SinkFault::ignore_target_position;
     if (world_.options().planted == broker::PlantedFault::hide_sink_stall)

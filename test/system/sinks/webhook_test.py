@@ -14,7 +14,7 @@ from http_api import run_naru
 from kafka_checks import await_drained, await_state, send, sink
 from narud_server import naru_binary, wait_until
 from scripted_http import Response
-from sink_destinations import check_sink, dead_letters, sections
+from sink_destinations import STREAM, check_sink, dead_letters, sections
 
 
 def numbers(requests):
@@ -204,6 +204,47 @@ def test_tls_verifies_the_server_and_presents_a_certificate(scripted, start_brok
     broker.sections += f"cafile {authority.crt}\ncertfile {certificate}\nkeyfile {key}\n"
     await_drained(broker.restart())
     assert numbers(server.requests) == [0, 1]
+
+
+def test_the_cas_of_ssl_cert_file_are_trusted(scripted, start_broker, join, tmp_path):
+    authority = Authority(tmp_path / "ca")
+    server = scripted(certificate=authority.issue("server", "server", alternative="IP:127.0.0.1"))
+    broker = start_broker("", sections("http", f"url {server.url}"))
+    send(join(broker), "a", range(2))
+    assert "certificate" in check_sink(broker)[1]
+    broker.prefix = ["env", f"SSL_CERT_FILE={authority.crt}"]
+    await_drained(broker.restart())
+    assert numbers(server.requests) == [0, 1]
+
+
+def test_a_success_does_not_end_the_waits_after_429(scripted, start_broker, join):
+    times, statuses = [], [429, 429, 200, 429]
+
+    def script(_):
+        times.append(time.monotonic())
+        return Response(statuses.pop(0) if statuses else 200)
+
+    server = scripted(script)
+    broker = start_broker("", sections("http", f"url {server.url}\nbatch_records 1"))
+    send(join(broker), "a", range(2))
+    await_drained(broker)
+    assert numbers(server.requests) == [0, 0, 0, 1, 1]
+    assert times[1] - times[0] >= 1 and times[2] - times[1] >= 2 and times[4] - times[3] >= 1.8
+
+
+def test_start_at_latest_skips_only_what_is_older_than_the_sink(scripted, start_broker, join):
+    server = scripted(lambda _: Response(503))
+    broker = start_broker("", STREAM)
+    send(join(broker), "a", range(3))
+    broker.sections = sections("http", f"url {server.url}\nstart_at latest")
+    car = join(broker.restart())
+    send(car, "a", range(3, 5))
+    send(car, "b", range(5, 6))  # Its lane was empty when the sink started.
+    wait_until(lambda: server.requests)
+    working = scripted()
+    broker.sections = broker.sections.replace(server.url, working.url)
+    await_drained(broker.restart())
+    assert sorted(numbers(working.requests)) == [3, 4, 5]
 
 
 @pytest.mark.measures
