@@ -67,9 +67,10 @@ Result<decltype(HttpResponse::more)> read_own_file(const Bytes& path, std::uint6
 }  // namespace
 
 struct DownloadServer::RelayedFile {
+  Relay source;
   Bytes key;
   ByteRange left;
-  std::shared_ptr<bool> counted;
+  std::shared_ptr<bool> counted{};
   Bytes first_piece{};  // Empty once it is sent.
 };
 
@@ -98,6 +99,7 @@ void DownloadServer::stop() {
   io_->stop();
   if (thread_.joinable()) thread_.join();
   servers_.clear();
+  bucket_reader_.reset();
 }
 
 template <class Value>
@@ -124,7 +126,7 @@ awaitable<Result<Bytes>> DownloadServer::relay_piece(RelayedFile* file) {
   const ByteRange range{file->left.first,
                         std::min(file->left.first + relayed_piece_bytes, file->left.end)};
   file->left.first = range.end;
-  return await_done<Bytes>(std::bind_front(relay_, file->key, range));
+  return await_done<Bytes>(std::bind_front(file->source, file->key, range));
 }
 
 // NOLINTNEXTLINE(performance-unnecessary-value-param): a coroutine keeps its arguments.
@@ -137,17 +139,36 @@ awaitable<std::optional<Bytes>> DownloadServer::next_relayed(std::shared_ptr<Rel
 }
 
 // The first piece is read before the response begins, so a file that no node has gets a refusal.
-awaitable<Result<DownloadServer::Pieces>> DownloadServer::relay_file(Bytes key, ByteRange range) {
-  if (relays_.use_count() > relays_max)
-    co_return Error{Errc::busy, "this node does not have the file yet, and is busy; try again"};
-  const auto file = std::make_shared<RelayedFile>(std::move(key), range, relays_);
+// NOLINTBEGIN(performance-unnecessary-value-param): a coroutine keeps its arguments.
+awaitable<Result<DownloadServer::Pieces>> DownloadServer::relay_file(
+    std::shared_ptr<RelayedFile> file) {
   Result<Bytes> piece = co_await relay_piece(file.get());
   if (!piece) co_return piece.error();
   file->first_piece = std::move(*piece);
   co_return Pieces{std::bind_front(&DownloadServer::next_relayed, this, file)};
 }
 
-// NOLINTBEGIN(performance-unnecessary-value-param): a coroutine keeps its arguments.
+// Each piece gets a new URL, because a download can take longer than a URL is valid.
+void DownloadServer::read_from_bucket(const Bytes& key, ByteRange range, const Done<Bytes>& done) {
+  Result<FirmwareStore::Location> location = store_->locate(key, "GET");
+  if (!location) return done(location.error());
+  if (!bucket_reader_) bucket_reader_.emplace();
+  bucket_reader_->read(std::move(location->url), range, done);
+}
+
+awaitable<Result<DownloadServer::Pieces>> DownloadServer::open_file(Bytes path, DownloadedFile file,
+                                                                    ByteRange range) {
+  if (path.empty()) {
+    const Relay bucket = std::bind_front(&DownloadServer::read_from_bucket, this);
+    co_return co_await relay_file(std::make_shared<RelayedFile>(bucket, file.key, range));
+  }
+  Result<Pieces> own = read_own_file(path, file.size, range);
+  if (own || own.error().code == Errc::busy || !relay_) co_return own;
+  if (relays_.use_count() > relays_max)
+    co_return Error{Errc::busy, "this node does not have the file yet, and is busy; try again"};
+  co_return co_await relay_file(std::make_shared<RelayedFile>(relay_, file.key, range, relays_));
+}
+
 awaitable<HttpResponse> DownloadServer::send_file(Bytes path, DownloadedFile file,
                                                   Bytes range_header) {
   // NOLINTEND(performance-unnecessary-value-param)
@@ -159,9 +180,7 @@ awaitable<HttpResponse> DownloadServer::send_file(Bytes path, DownloadedFile fil
     response.fields = "Content-Range: bytes *" + total;
     co_return response;
   }
-  Result<Pieces> pieces = read_own_file(path, file.size, range);
-  if (!pieces && pieces.error().code != Errc::busy && relay_)
-    pieces = co_await relay_file(file.key, range);
+  Result<Pieces> pieces = co_await open_file(path, file, range);
   if (!pieces) {
     const Error error = pieces.error();
     co_return error.code == Errc::busy ? refuse(503, error.text)
@@ -185,7 +204,7 @@ awaitable<HttpResponse> DownloadServer::answer(HttpRequest request) {
   if (!file) co_return refuse(file.error().code == Errc::not_found ? 404 : 503, file.error().text);
   const Result<FirmwareStore::Location> location = store_->locate(file->key, request.method);
   if (!location) co_return refuse_download(file->key, location.error().text);
-  if (location->url.empty())
+  if (location->url.empty() || request.query["redirect"] == "false")
     co_return co_await send_file(location->path, *file, std::move(request.headers.range));
   HttpResponse response{307, "{}", {}};
   response.fields = "Location: " + location->url + "\r\n";

@@ -5,12 +5,13 @@
 //
 // Does IO. Owned by FirmwareService. A download holds one piece of 32 KiB and two descriptors.
 // If this node lacks the file, a download holds one piece of 64 KiB from another node instead, and
-// at most 64 downloads do that at a time.
+// at most 64 downloads do that at a time. A file in a bucket is a redirect, or with redirect=false
+// in the query is relayed in such pieces too.
 #pragma once
 
 #include <thread>
 
-#include "broker/firmware/byte_range.hpp"
+#include "broker/firmware/bucket_reader.hpp"
 #include "broker/firmware/firmware_store.hpp"
 #include "broker/net/http/http_server.hpp"
 
@@ -50,17 +51,22 @@ class DownloadServer {
   awaitable<Result<Value>> await_done(std::function<void(const Done<Value>&)> start);
   awaitable<Result<Bytes>> relay_piece(RelayedFile* file);
   awaitable<std::optional<Bytes>> next_relayed(std::shared_ptr<RelayedFile> file);
-  awaitable<Result<Pieces>> relay_file(Bytes key, ByteRange range);
+  awaitable<Result<Pieces>> relay_file(std::shared_ptr<RelayedFile> file);
+  void read_from_bucket(const Bytes& key, ByteRange range, const Done<Bytes>& done);
+  // `path` is empty for a file in the bucket.
+  awaitable<Result<Pieces>> open_file(Bytes path, DownloadedFile file, ByteRange range);
   awaitable<HttpResponse> send_file(Bytes path, DownloadedFile file, Bytes range_header);
   awaitable<HttpResponse> answer(HttpRequest request);
 
   const std::shared_ptr<FirmwareStore> store_;
   const Finder find_;
   const Relay relay_;
-  const std::shared_ptr<bool> relays_ = std::make_shared<bool>();  // Each RelayedFile has a copy.
+  const std::shared_ptr<bool> relays_ =
+      std::make_shared<bool>();  // Each relay from a node has a copy.
   // Shared with each `done`, which can outlive this object.
   const std::shared_ptr<boost::asio::io_context> io_ = std::make_shared<boost::asio::io_context>(1);
   std::vector<std::unique_ptr<HttpServer>> servers_;
+  std::optional<BucketReader> bucket_reader_;  // Made for its first read.
   std::thread thread_;
 };
 

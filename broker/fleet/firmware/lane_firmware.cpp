@@ -90,8 +90,10 @@ Bytes LaneFirmware::fill_placeholders(const verdict::Send& send, BytesView docum
   for (std::size_t count = 0; count < placeholders_max; ++count) {
     const std::optional<JobPlaceholder> found = find_job_placeholder(document, from);
     if (!found) break;
+    // The download code of AWS's SDK for embedded C follows no redirect.
     filled.append(document.substr(from, found->at - from))
-        .append(url_of(issue(send, found->image)));
+        .append(url_of(issue(send, found->image)))
+        .append("?redirect=false");
     from = found->at + found->size;
   }
   return filled.append(document.substr(from));

@@ -3,19 +3,23 @@
 import asyncio
 import contextlib
 import hashlib
+import http.client
 import json
 import random
 import resource
 import threading
+import urllib.parse
 
 import pytest
 
+from command_devices import send_command
+from firmware_bucket import create_bucket
 from firmware_fleet import STATE_SECTIONS, add_file, await_rollout, fetch, image_of, roll_out
 from narud_server import wait_until
 from ports import free_port
 from raw_mqtt import V5, Kind, Packet, ack_packet, connect_packet, publish_packet, subscribe_packet
 from replicated_cluster import ReplicatedCluster, await_settled
-from sink_servers import KEY_ID, REGION, SECRET, aws_client
+from sink_servers import SECRET
 
 CARS = 2000
 BAD = "3.0"
@@ -132,14 +136,7 @@ def driving(cars):
 
 @pytest.fixture
 def bucket(service, unique):
-    name, url = unique("firmware").lower(), service("minio").url
-    client = aws_client("s3", url)
-    client.create_bucket(Bucket=name)
-    settings = (
-        f"firmware_bucket {name}\nfirmware_s3_endpoint {url}\nfirmware_s3_region {REGION}\n"
-        f"firmware_s3_access_key_id {KEY_ID}\nfirmware_s3_secret_access_key {SECRET}\n"
-    )
-    return settings, lambda: client.list_objects_v2(Bucket=name).get("Contents", [])
+    return create_bucket(service("minio"), unique("firmware").lower())
 
 
 def serving(port, own_port):
@@ -162,6 +159,28 @@ def test_a_file_of_several_parts_is_stored_and_deleted(start_broker, bucket):
     node.settings = node.settings.replace(SECRET, "wrong")
     node.restart()
     assert "SignatureDoesNotMatch" in node.api("PUT", "/v1/firmware/gateway/2", b"x")[1]["error"]
+
+
+def test_the_address_in_a_job_needs_no_redirect(start_broker, join, bucket):
+    port = free_port()
+    node = start_broker("aws_iot true\nfirmware_job_urls true\n" + bucket[0] + serving(port, port))
+    content = random.Random(1).randbytes(300_000)
+    add_file(node, "1.0", content)
+    placeholder = "${aws:iot:s3-presigned-url-v2:https://s3.amazonaws.com/bucket/gateway/1.0}"
+    send_command(node, "thing", "job", name="install", payload={"url": placeholder})
+    thing = join(node, V5, "thing")
+    thing.publish("$aws/things/thing/jobs/start-next", "{}", 1)
+    url = urllib.parse.urlsplit(json.loads(thing.take().payload)["execution"]["jobDocument"]["url"])
+
+    def get(**headers):
+        with contextlib.closing(http.client.HTTPConnection(url.netloc, timeout=30)) as link:
+            link.request("GET", f"{url.path}?{url.query}", headers=headers)
+            reply = link.getresponse()
+            return reply.status, reply.read()
+
+    assert get(Range="bytes=0-0") == (206, content[:1])
+    assert get(Range="bytes=4096-200000") == (206, content[4096:200001])
+    assert get() == (200, content)
 
 
 def test_a_good_version_reaches_all_cars_and_a_bad_one_only_the_first_stage(bucket, servers):
