@@ -14,6 +14,7 @@ import ssl
 import struct
 import subprocess
 import types
+import urllib.request
 
 import pytest
 
@@ -114,6 +115,21 @@ def audited_addresses(broker, count):
 
     wait_until(lambda: len(addresses()) == count)
     return addresses()
+
+
+def test_a_large_firmware_file_passes_the_proxy(start_broker, http_proxy):
+    files = free_port()
+    downloads = f"listener {files} 127.0.0.1\nprotocol http_firmware\n"
+    broker = start_broker(f"firmware_url http://127.0.0.1:{files}\n{API}{TRUST}{downloads}")
+    port = http_proxy(free_port(), broker.listeners[0][1])
+    upload = urllib.request.Request(
+        f"http://127.0.0.1:{port}/v1/firmware/gateway/1.0",
+        bytes(20 << 20),
+        {"Authorization": f"Bearer {create_token(broker)}"},
+        method="PUT",
+    )
+    with urllib.request.urlopen(upload, timeout=60) as response:
+        assert json.load(response)["size"] == 20 << 20
 
 
 def test_the_address_of_a_websocket_client_counts_everywhere(start_broker, http_proxy):

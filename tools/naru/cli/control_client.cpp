@@ -119,7 +119,11 @@ Result<Json> read_answer(long status, const std::string& text) {
     const bool is_unnamed = status == 503 && why.find("problem") != std::string::npos;
     return Error{errc_of(status), why + (is_unnamed ? "; see `naru status`" : "")};
   }
-  return Error{errc_of(status), "the broker answered with HTTP status " + std::to_string(status)};
+  // Each refusal of the broker has the member "error".
+  return Error{errc_of(status),
+               "a proxy or another server, and not the broker, answered with HTTP status " +
+                   std::to_string(status) +
+                   (status == 413 ? "; raise its limit for request bodies" : "")};
 }
 
 }  // namespace
