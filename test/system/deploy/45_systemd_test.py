@@ -7,6 +7,7 @@ import re
 import signal
 import socket
 import subprocess
+import sys
 import threading
 
 import pytest
@@ -290,6 +291,28 @@ def test_the_unit_keeps_restarting_and_shows_the_boot_id():
     unit.read(UNIT)
     assert unit["Unit"]["StartLimitIntervalSec"] == "0"
     assert unit["Service"].get("ProcSubset", "all") == "all"
+
+
+# Gives the calls from number 424 on this error, as a systemd from before Linux 5.1 does.
+OLD_FILTER = """
+import ctypes, errno, os, struct, sys
+LOAD_NUMBER, AT_LEAST, RETURN, ERRNO, ALLOW = 0x20, 0x35, 0x06, 0x50000, 0x7FFF0000
+program = [(LOAD_NUMBER, 0, 0, 0), (AT_LEAST, 0, 1, 424),
+           (RETURN, 0, 0, ERRNO | getattr(errno, sys.argv[1])), (RETURN, 0, 0, ALLOW)]
+code = ctypes.create_string_buffer(b"".join(struct.pack("HBBI", *each) for each in program))
+libc, word = ctypes.CDLL(None), ctypes.c_ulong
+assert libc.prctl(38, word(1), word(0), word(0), word(0)) == 0  # PR_SET_NO_NEW_PRIVS
+assert libc.prctl(22, word(2), struct.pack("HP", len(program), ctypes.addressof(code))) == 0
+os.execv(sys.argv[2], sys.argv[2:])
+"""
+
+
+def test_the_broker_serves_under_the_filter_of_an_old_systemd(own_broker, join):
+    [error] = re.findall(r"^SystemCallErrorNumber=(\w+)", UNIT.read_text(), re.MULTILINE)
+    own_broker.prefix = [sys.executable, "-c", OLD_FILTER, error]
+    own_broker.restart()
+    join(own_broker).publish("vehicles/car1/telemetry", "{}", 1)
+    assert len(own_broker.records("telemetry")) == 1
 
 
 def test_the_unit_exposes_little(tmp_path):
