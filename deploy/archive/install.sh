@@ -31,7 +31,26 @@ has_systemd() { [ -d /run/systemd/system ]; }
 # Prints a file of the Debian package with this installation's paths.
 relocate() { sed -e 's|/usr/bin/naru|/usr/local/bin/naru|' -e 's|/usr/share/|/usr/local/share/|' "$1"; }
 
+# Prints the architecture of a program, from the field e_machine of its ELF header.
+architecture_of() {
+  case $(od -A n -t x1 -j 18 -N 2 "$1" | tr -d ' ') in
+    3e00) echo amd64 ;;
+    b700) echo arm64 ;;
+    2800) echo armhf ;;
+  esac
+}
+
+# A 32-bit system with a 64-bit kernel runs both kinds of programs by hand. But its systemd kills a
+# service that is not of its own architecture.
+check_architecture() {
+  wanted=$(architecture_of /bin/sh) packed=$(architecture_of "$archive/bin/narud")
+  [ -n "$wanted" ] || die "there is no archive for the architecture of this system's programs"
+  [ "$packed" = "$wanted" ] ||
+    die "this archive is for $packed, but this system's programs are $wanted; use the $wanted archive"
+}
+
 check_system() {
+  check_architecture
   # Also a removed package would delete the data when it is purged.
   case $(dpkg-query -W -f '${Status}' naru 2> /dev/null || true) in
     '' | *not-installed) ;;

@@ -47,6 +47,12 @@ mkdir first
 cp -a first next
 echo '# a later default' >> next$config
 
+: An archive of another architecture is refused, although the kernel might run it
+cp -a first foreign
+printf '\x28\x00' | dd of=foreign/bin/narud bs=1 seek=18 conv=notrunc
+fails_with 'this archive is for armhf, but' foreign/install.sh
+[ ! -e /opt/naru ]
+
 : A first installation
 chmod -R go+rX first
 fails_with 'run this as root' setpriv --reuid 65534 --regid 65534 --clear-groups first/install.sh
