@@ -156,15 +156,15 @@ Conf make_conf(const KafkaProperties& properties, Role role, std::string& fault)
   return conf;
 }
 
-rd_kafka_t* make_client(Conf conf, Role role, std::string& fault) {
+rd_kafka_t* make_client(Conf conf, Role role, std::string& fault, bool has_interceptor = false) {
+  // Before 2.13, a failure frees the interceptors, and destroying the conf would free them again.
+  constexpr int keeps_interceptors_from = 0x020d0000;
   std::array<char, 512> why{};
   const auto type = role == Role::producer ? RD_KAFKA_PRODUCER : RD_KAFKA_CONSUMER;
   rd_kafka_t* const client = rd_kafka_new(type, conf.get(), why.data(), why.size());
-  if (client == nullptr) {
-    fault = why.data();
-  } else {
-    static_cast<void>(conf.release());  // It is the client's now.
-  }
+  if (client == nullptr) fault = why.data();
+  if (client != nullptr || (has_interceptor && rd_kafka_version() < keeps_interceptors_from))
+    static_cast<void>(conf.release());
   return client;
 }
 
@@ -205,7 +205,7 @@ KafkaClient::KafkaClient(asio::io_context& context, KafkaClientOwner& owner, Rol
     rd_kafka_conf_set_rebalance_cb(conf.get(), &on_assignment);
   }
   if (watch != nullptr) watch->install(*conf);
-  client_ = make_client(std::move(conf), role, fault_);
+  client_ = make_client(std::move(conf), role, fault_, watch != nullptr);
   if (client_ == nullptr) return;
   if (role == Role::consumer) rd_kafka_poll_set_consumer(client_);
   rd_kafka_queue_t* const queue = role == Role::producer ? rd_kafka_queue_get_main(client_)
