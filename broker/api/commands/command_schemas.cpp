@@ -81,8 +81,8 @@ const std::initializer_list<naru::broker::BodySchema> naru::broker::command_sche
     reason_code:CommandReason
     undelivered:bool Present in the one event which says that the command is not arriving
     queued_reason:str With `undelivered`: what delays it, for people
-    sender:str In the first event: the caller that sent it
-    payload:any In the first event: the arguments
+    sender:str In the first event, and with `undelivered`: the caller that sent it
+    payload:any In the first event, and with `undelivered`: the arguments
     expires_at:int In the first event, and with `undelivered`: the time of expiry)"},
   {"HeldCommand", "A command or campaign that waits for an operator", R"(
     device!str The device; empty for a campaign

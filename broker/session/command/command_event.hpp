@@ -11,7 +11,7 @@
 
 namespace naru::broker {
 
-// Returns the JSON event for the row's last step. Only the first one has the command's payload
+// Returns the JSON event for the row's last step. The first one and `undelivered` have the payload
 // and the sender's name. `delay` is set if that step reports that the command is not arriving.
 Bytes command_event(const storage::CommandRow& row, const CommandSender& sender,
                     CommandReason delay = CommandReason::none);
