@@ -168,7 +168,7 @@ def test_a_paused_rollout_names_its_unhealthy_devices(site, cars, open_tab, widt
     tab = open_tab(site, viewport=size, color_scheme=scheme).log_in("viewer")
     page = tab.go("commands")
     expect(tab.card("Campaigns").get_by_role("row").last).to_contain_text("gateway 1.4.2car*paused")
-    expect(page.get_by_role("navigation").get_by_role("link")).to_have_count(7 + (width > 720))
+    expect(page.get_by_role("navigation").get_by_role("link")).to_have_count(8 + (width > 720))
     page.get_by_role("main").get_by_role("link", name="Firmware").press("Enter")
     expect(tab.card("Rollouts")).to_contain_text("pausedStage 1 of 2")
     expect(page.locator(".loading")).to_have_count(0)

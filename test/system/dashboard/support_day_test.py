@@ -145,7 +145,7 @@ def test_input_and_pages_outlast_a_visit_elsewhere(site, open_tab):
     page.get_by_role("link", name="car-55").wait_for()
     tab.go("alert")
     tab.button("Save alert").click()
-    note = page.get_by_role("status").filter(has_text="Saved")
+    note = page.get_by_role("status").filter(has_text="Done, but")
     expect(note).to_contain_text("no device has the field 'door'")
     expect(note).to_contain_text("write 'open'")
     assert tab.card("Definition").count() == 0  # The saved form has gone in the same step.
@@ -163,7 +163,7 @@ def test_a_slow_save_leaves_the_next_page_alone(site, open_tab):
     tab.fill(Name="errand")
     wait_until(lambda: page.evaluate("true") and held, what="the request")
     held[0].continue_()
-    expect(page.get_by_role("status").filter(has_text="Saved")).to_be_visible()
+    expect(page.get_by_role("status").filter(has_text="Done, but")).to_be_visible()
     expect(page.get_by_role("textbox", name="Name")).to_have_value("errand")
     tab.go("alert")
     expect(page.get_by_role("textbox", name="Name")).to_have_value("")

@@ -12,7 +12,7 @@ export async function listDefinitions<T = Definition>(collection: string): Promi
 /** A definition as it is now. */
 type Current = JsonObject & { version: number };
 
-export async function readDefinition(url: string): Promise<Current> {
+async function readDefinition(url: string): Promise<Current> {
   const current = await getOrNull<Current>(`${url}?with_version=true`);
   if (!current) throw new Error("Nothing was saved, because someone has deleted this definition.");
   return current;

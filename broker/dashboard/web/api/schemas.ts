@@ -625,8 +625,15 @@ export interface components {
       devices: number;
       changed: number;
       unknown: number;
+      unknown_ids?: string[];
+      removed?: number;
+      removals?: components["schemas"]["TagRemoval"][];
       keys: string[];
       dry_run: boolean;
+    };
+    TagRemoval: {
+      device: string;
+      key: string;
     };
     DeviceErased: {
       device: string;

@@ -36,7 +36,6 @@ export type Campaign = Narrowed<
       Partial<Pick<Command, "payload" | "group" | "guard">> & { expires_s?: number };
   }
 >;
-export type DryRun = Campaign;
 export type CampaignResult = Schema<"CampaignResult">;
 export type Payload = Schema<"Payload">;
 export type StreamRecord = Schema<"Record">;
@@ -44,8 +43,6 @@ export type RecordPage = Schema<"RecordPage">;
 export type Stream = Schema<"Stream">;
 export type Rule = Narrowed<Schema<"Rule">, { from: string[] }>;
 export type Sink = Schema<"Sink">;
-export type Source = Narrowed<Schema<"Source">, { from: string }>;
-export type Connector = Partial<Sink & Source> & (Sink | Source);
 export type SinkOption = Schema<"SinkOption">;
 export type SinkOptions = Schema<"SinkOptions">;
 export type RuleVerdict = Schema<"RuleVerdict">;

@@ -113,7 +113,10 @@ export function OpenDevice({ pattern }: { pattern: string }): VNode {
       <PageHead title="Fleet" />
       <Card title="Open a device">
         <Form onSubmit={() => navigate("fleet", values.id.trim())}>
-          <Field label="Device" hint={`Your token is limited to the devices ${pattern}.`}>
+          <Field
+            label="Device"
+            hint={pattern === "*" ? undefined : `Your token is limited to the devices ${pattern}.`}
+          >
             <input required pattern=".*\S.*" title="The id of a device" {...bind("id")} />
           </Field>
           <div class="row">

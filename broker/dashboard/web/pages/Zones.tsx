@@ -6,7 +6,8 @@ import {
   createDefinition,
   listDefinitions,
   putDefinition,
-  readDefinition,
+  mergeEdits,
+  type Edit,
 } from "../api/definitions";
 import { useAction, useDraft, useGet, usePoll } from "../api/hooks";
 import { may } from "../api/session";
@@ -125,10 +126,10 @@ function NewZone(props: { draft: Draft; setDraft: (draft: Draft) => void; onClos
   );
 }
 
-async function changeMargin(name: string, margin_m: number): Promise<void> {
+async function changeMargin(name: string, { loaded, edited }: Edit): Promise<void> {
   const url = path(["zones", name]);
-  const { geojson, version } = await readDefinition(url);
-  await putDefinition(url, { geojson, margin_m }, version);
+  const [{ geojson, margin_m }, version] = await mergeEdits(url, loaded, edited);
+  await putDefinition(url, { geojson, margin_m: Number(margin_m) }, version);
 }
 
 function ZoneTable({ zones, onChanged }: { zones: Zone[]; onChanged: () => void }) {
@@ -153,7 +154,7 @@ function ZoneTable({ zones, onChanged }: { zones: Zone[]; onChanged: () => void 
                 verb="Edit"
                 inputs={[{ key: "margin_m", label: "Margin in metres", format: DECIMAL_NUMBER }]}
                 initial={{ margin_m: String(margin_m) }}
-                save={(values) => changeMargin(name, Number(values.margin_m)).then(onChanged)}
+                save={(_values, edit) => changeMargin(name, edit).then(onChanged)}
               />
             )}{" "}
             {source === "api" && may("deleteZone") && (

@@ -119,7 +119,7 @@ function Details(props: { id: string; device?: Device; state: DeviceState; obsta
       </div>
       <div class="columns device">
         <Location
-          device={device ?? ({ id, connected: false } as Device)}
+          device={device ?? { id, connected: false }}
           state={state}
           range={trip || range}
           cursor={cursor}
@@ -127,7 +127,7 @@ function Details(props: { id: string; device?: Device; state: DeviceState; obsta
         <DeviceCommands
           id={id}
           usual={device?.mapped_commands}
-          ban={device?.connected ? undefined : obstacle}
+          obstacle={device?.connected ? undefined : obstacle}
         />
       </div>
       <Signals id={id} range={trip || range} state={state} cursor={cursor} />

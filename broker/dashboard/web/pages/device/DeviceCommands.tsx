@@ -62,7 +62,7 @@ function termsOf({ sender, group, created_at, expires_at }: Command): string {
 }
 
 /** A list has only the general reason. A failure to load more is left to that list to report. */
-function QueuedReason({ command, ban }: { command: Command; ban?: string }) {
+function QueuedReason({ command, obstacle }: { command: Command; obstacle?: string }) {
   const url = path(["devices", command.device, "commands", command.id]);
   const exact = usePoll(
     `${url} ${command.reason_code ?? ""}`,
@@ -73,9 +73,9 @@ function QueuedReason({ command, ban }: { command: Command; ban?: string }) {
   return (
     <p class="detail">
       {command.state === "queued" && "Stored."} {reason && <Message text={reason} />}{" "}
-      {ban && (
+      {obstacle && (
         <strong>
-          <Message text={ban} />
+          <Message text={obstacle} />
         </strong>
       )}
     </p>
@@ -84,7 +84,7 @@ function QueuedReason({ command, ban }: { command: Command; ban?: string }) {
 
 function Timeline(props: {
   command: Command;
-  ban?: string;
+  obstacle?: string;
   isJustSent: boolean;
   hasMoved: boolean;
   cancel: () => void;
@@ -138,7 +138,7 @@ function Timeline(props: {
         <Note tone="warn">The command was already sent, so the device may still carry it out.</Note>
       )}
       {(command.state === "queued" || command.queued_reason) && (
-        <QueuedReason command={command} ban={props.ban} />
+        <QueuedReason command={command} obstacle={props.obstacle} />
       )}
     </li>
   );
@@ -276,9 +276,9 @@ async function loadCommands(id: string, known?: History): Promise<History> {
   return { shown, models };
 }
 
-/** `usual` has the names to offer before any command was sent. `ban` describes a ban. */
-export function DeviceCommands(props: { id: string; usual?: string[]; ban?: string }): VNode {
-  const { id, usual, ban } = props;
+/** `usual` has the names to offer before any command was sent. `obstacle` keeps it from connecting. */
+export function DeviceCommands(props: { id: string; usual?: string[]; obstacle?: string }): VNode {
+  const { id, usual, obstacle } = props;
   const commands = usePoll<History>(
     id,
     (_read, known) => loadCommands(id, known),
@@ -313,7 +313,7 @@ export function DeviceCommands(props: { id: string; usual?: string[]; ban?: stri
                 <Timeline
                   key={command.id}
                   command={command}
-                  ban={ban}
+                  obstacle={obstacle}
                   isJustSent={command.id === sentId}
                   hasMoved={hasMoved(row)}
                   cancel={() => cancel(command)}

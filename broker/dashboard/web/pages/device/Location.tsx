@@ -81,7 +81,7 @@ function useSpeed(id: string, state: DeviceState, range: Range, at?: number): st
 }
 
 export function Location(props: {
-  device: Device;
+  device: Pick<Device, "id" | "connected" | "position">;
   state: DeviceState;
   range: Range;
   cursor: Cursor;
