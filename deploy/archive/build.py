@@ -81,7 +81,7 @@ def find_library(target: System, triplet: str, name: str) -> Path:
     raise SystemExit(f"build.py: {name} is not installed in {target.root}")
 
 
-def bundle_libraries(runtime: Path, target: System, triplet: str) -> None:
+def bundle_libraries(runtime: Path, target: System, triplet: str, backport: Path | None) -> None:
     (runtime / "ossl-modules").mkdir()
     legacy = shutil.copy(find_library(target, triplet, "ossl-modules/legacy.so"),
                          runtime / "ossl-modules")
@@ -90,6 +90,8 @@ def bundle_libraries(runtime: Path, target: System, triplet: str) -> None:
         gcc_runtime.rename(libraries)
     else:
         libraries.mkdir()
+    if backport:
+        shutil.copy(backport / "librdkafka.so.1", libraries)
 
     def needs_of(path: str | Path) -> list[str]:
         return re.findall(r"\(NEEDED\).*\[(.+)\]", run("readelf", "--dynamic", path))
@@ -123,13 +125,17 @@ def bundle_data(runtime: Path, host: System) -> None:
     (runtime / "no-plugins").mkdir()
 
 
-def write_credits(directory: Path, systems: list[System]) -> None:
+def write_credits(directory: Path, systems: list[System], backport: Path | None) -> None:
     directory.mkdir()
-    lines = sorted({line for system in systems for line in system.write_credits(directory)})
+    lines = {line for system in systems for line in system.write_credits(directory)}
+    if backport:
+        shutil.copy(backport / "librdkafka1.copyright", directory)
+        lines.add((backport / "version.tsv").read_text().strip())
     shutil.copytree("/usr/share/common-licenses", directory / "common-licenses", symlinks=True)
     shutil.copy(HERE / "bundled.txt", directory / "README")
     (directory / "versions.tsv").write_text(
-        "package\tversion\tsource\tsource_version\n" + "".join(f"{each}\n" for each in lines))
+        "package\tversion\tsource\tsource_version\n"
+        + "".join(f"{each}\n" for each in sorted(lines)))
 
 
 def install_build(build: Path, tree: Path, triplet: str) -> Path:
@@ -170,6 +176,7 @@ def main() -> None:
     parser.add_argument("build", type=Path, help="the build directory")
     parser.add_argument("output", type=Path, help="the directory for the archive")
     parser.add_argument("--sysroot", type=Path, default=Path("/"))
+    parser.add_argument("--librdkafka", type=Path, help="the directory of librdkafka.sh")
     arguments = parser.parse_args()
     triplet = TRIPLETS[arguments.architecture]
     (version,) = re.findall(r"^CMAKE_PROJECT_VERSION:\w+=(.+)",
@@ -179,9 +186,9 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as work:
         tree = Path(work) / name
         runtime = install_build(arguments.build, tree, triplet)
-        bundle_libraries(runtime, target, triplet)
+        bundle_libraries(runtime, target, triplet, arguments.librdkafka)
         bundle_data(runtime, host)
-        write_credits(tree / "share/doc/naru/bundled", [target, host])
+        write_credits(tree / "share/doc/naru/bundled", [target, host], arguments.librdkafka)
         shutil.copytree(HERE.parents[1] / "build/site", tree / "share/doc/naru/site")
         pack(tree, arguments.output / f"{name}.tar.gz")
     print(arguments.output / f"{name}.tar.gz")
