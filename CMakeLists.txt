@@ -1,6 +1,13 @@
 cmake_minimum_required(VERSION 3.25...4.4)
 project(naru VERSION 0.6.0 LANGUAGES C CXX)
 
+# Naru is developed with GCC 16. The packages and the image are built with the g++ 14 of Debian 13.
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 14)
+  message(FATAL_ERROR "${CMAKE_CXX_COMPILER} is GCC ${CMAKE_CXX_COMPILER_VERSION}, and Naru needs "
+    "GCC 14 or later. Build on Debian 13, for example in a container. Or install GCC 16, delete "
+    "${CMAKE_BINARY_DIR}, and set CXX to the new g++.")
+endif()
+
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)

@@ -4,7 +4,7 @@
 #   deploy/release.sh [--tag vVERSION] [--optimize] [--output DIRECTORY] [TARGET...]
 #
 #   archive-ARCH  an archive for any Linux; ARCH is amd64, arm64 or armhf
-#   deb-ARCH      the package for the Debian release of this machine
+#   deb-ARCH      the package for Debian 13, or for this machine's release if ARCH is its own
 #   agent         the package of the device agent
 #   chart         the Helm chart
 #   --tag         fail unless the tag names the version of this source
@@ -12,9 +12,10 @@
 #   --version     print that version, and build nothing
 #   --output      another directory than build/dist
 #
-# Without a target it builds all of them, which compiles Naru three times. It needs Debian 12 or
-# 13, and installs missing tools as root or with sudo. An amd64 machine builds for all
-# architectures, and an ARM machine for ARM. SHA256SUMS lists every file in the directory.
+# Without a target it builds all of them, which compiles Naru three times. It needs Debian 13, or
+# Debian 12 with a newer g++, and installs missing tools as root or with sudo. An amd64 machine
+# builds for all architectures, and an ARM machine for ARM. SHA256SUMS lists every file in the
+# directory.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 dist=$root/build/dist
@@ -42,6 +43,7 @@ done
 [ ${#targets[@]} -gt 0 ] || targets=("${ALL_TARGETS[@]}")
 command -v dpkg > /dev/null || die "this needs Debian 12 or 13, for example in a container"
 native=$(dpkg --print-architecture)
+own_release=$(sed -n 's/^VERSION_ID="\(.*\)"/\1/p' /etc/os-release)
 [[ $native = amd64 || ${targets[*]} != *amd64* ]] || die "only an amd64 machine builds for amd64"
 
 cd "$root"
@@ -63,10 +65,15 @@ optimize_and_test() {
 }
 
 build_archive() {
+  local backport=()
   if [ "$1" = "$native" ]; then
     [ -f $native_build/build.ninja ] || cmake --preset release -Wno-dev
     cmake --build $native_build --parallel "$(build_jobs)" --target "${programs[@]}"
-    deploy/archive/build.py "$1" $native_build "$dist"
+    if [ "$own_release" = 12 ]; then
+      backport=(--librdkafka build/librdkafka)
+      deploy/archive/librdkafka.sh build/librdkafka
+    fi
+    deploy/archive/build.py "$1" $native_build "$dist" "${backport[@]}"
   else
     deploy/pi/build.sh "$1" "${programs[@]}"
     deploy/archive/build.py "$1" "build/pi/$1" "$dist" --sysroot "build/pi/$1-sysroot"
@@ -75,10 +82,9 @@ build_archive() {
 
 # A package depends on the libraries of one Debian release, so its name says which.
 build_deb() {
-  local name=naru_$version-1 packages=build/pi/$1/packages release
-  release=$(sed -n 's/^VERSION_ID="\(.*\)"/\1/p' /etc/os-release)
+  local name=naru_$version-1 packages=build/pi/$1/packages release=13
   if [ "$1" = "$native" ]; then
-    packages=$native_build/packages
+    packages=$native_build/packages release=$own_release
     deploy/deb/build.sh --build $native_build
   else
     deploy/pi/build.sh "$1"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# deploy/run.sh: from a fresh Debian 12 or 13 to a broker with a fleet of vehicles on it.
+# deploy/run.sh: from a fresh Debian 13, or 12 with GCC 16, to a broker with a fleet of vehicles on it.
 #
 #   deploy/run.sh [--once] [--vehicles N] [--recordings PATH] [DATA]
 #

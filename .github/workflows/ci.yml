@@ -13,7 +13,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 240
     container:
-      image: debian:12
+      image: debian:13
       options: --privileged --init  # The tests create network and mount namespaces.
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git

@@ -10,28 +10,31 @@ permissions:
 jobs:
   build:
     runs-on: ubuntu-latest
-    container: debian:${{ matrix.debian }}
+    container:
+      image: debian:13
+      options: --privileged --init  # --optimize runs the system tests, which mount and unshare.
     strategy:
       matrix:
-        debian: [12, 13]
         architecture: [amd64, arm64, armhf]
     steps:
       - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git
       - run: apt-get upgrade -y  # The archive bundles this system's libraries.
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0  # Some tests read earlier commits.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: >-
-          deploy/release.sh --tag "$GITHUB_REF_NAME" --optimize deb-${{ matrix.architecture }}
-          ${{ matrix.debian == 12 && format('archive-{0}', matrix.architecture) || '' }}
+          deploy/release.sh --tag "$GITHUB_REF_NAME" --optimize
+          deb-${{ matrix.architecture }} archive-${{ matrix.architecture }}
       - uses: actions/upload-artifact@v4
         with:
-          name: dist-${{ matrix.debian }}-${{ matrix.architecture }}
+          name: dist-${{ matrix.architecture }}
           path: build/dist/naru*
 
   collect:
     needs: build
     runs-on: ubuntu-latest
-    container: debian:12
+    container: debian:13
     steps:
       - uses: actions/checkout@v4
       - uses: actions/download-artifact@v4

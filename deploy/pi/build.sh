@@ -1,30 +1,28 @@
 #!/usr/bin/env bash
 # deploy/pi/build.sh: builds Naru for a Raspberry Pi on a larger machine with Debian.
 #
-#   deploy/pi/build.sh [--debian 12 | 13] [--no-install] [--jobs N] [arm64 | armhf] [TARGET...]
+#   deploy/pi/build.sh [--no-install] [--jobs N] [arm64 | armhf] [TARGET...]
 #
 #   arm64         64-bit systems, the Pi 3 and later (the default)
 #   armhf         32-bit systems, ARMv7: the Pi 2 and later
 #   TARGET...     what to build (by default narud, naru and the package; tests: naru_unit)
-#   --debian N    the release of the Pi's system (by default that of this machine)
 #   --no-install  the cross compiler and qemu-user are there already
 #   --jobs N      how many compilers at a time (by default as many as cores and memory allow)
 #   --help        this text
 #
-# The libraries are Debian's own for that architecture: they are downloaded and unpacked below
+# The libraries are Debian 13's own for that architecture: they are downloaded and unpacked below
 # build/pi, nothing of them is installed. Programs: build/pi/ARCH/bin, package:
-# build/pi/ARCH/packages; with --debian N, both are in build/pi/debianN/ARCH. Root, or sudo, is
-# needed to install the compiler, and for another release than this machine's.
+# build/pi/ARCH/packages. Root, or sudo, is needed to install the compiler, and on Debian 12 for a
+# chroot of Debian 13.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 source "$root/deploy/build_jobs.sh"
 source "$root/deploy/packages.sh"
 source "$root/deploy/pi/release.sh"
-install=1 arch=arm64 jobs=$(build_jobs) targets=() release='' arguments=("$@")
+install=1 arch=arm64 jobs=$(build_jobs) targets=() arguments=("$@")
 while [ $# -gt 0 ]; do
   case $1 in
     arm64 | armhf) arch=$1 ;;
-    --debian) release=${2:?--debian needs 12 or 13}; shift ;;
     --no-install) install=0 ;;
     --jobs) jobs=${2:?--jobs needs a number}; shift ;;
     --help | -h) sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//p}' "${BASH_SOURCE[0]}"; exit 0 ;;
@@ -37,9 +35,10 @@ case $arch in
   arm64) triplet=aarch64-linux-gnu ;;
   armhf) triplet=arm-linux-gnueabihf ;;
 esac
-enter_release "${release:-$own_release}" "$root" "$root/deploy/pi/build.sh" "${arguments[@]}"
-suite=$(suite_of "$own_release")
-build=$root/build/pi/${release:+debian$release/}$arch
+# deploy/archive/build.py strips the programs outside the chroot.
+[ "$install" -eq 0 ] || install_debian_packages <(echo "binutils-$triplet") > /dev/null
+enter_debian13 "$root" "$root/deploy/pi/build.sh" "${arguments[@]}"
+build=$root/build/pi/$arch
 sysroot=$build-sysroot
 database=$sysroot/var/lib/dpkg
 apt=$build-apt
@@ -136,7 +135,7 @@ make_package() {
     umask 022
     cpack --config "$build/CPackConfig.cmake" -G DEB -B "$out" \
       -D CPACK_DEBIAN_PACKAGE_ARCHITECTURE="$arch" -D CPACK_DEBIAN_PACKAGE_SHLIBDEPS=OFF \
-      -D CPACK_DEBIAN_PACKAGE_DEPENDS="adduser, tzdata, tzdata-legacy | base-files (<< 13), $(depends)" \
+      -D CPACK_DEBIAN_PACKAGE_DEPENDS="adduser, tzdata, tzdata-legacy, $(depends)" \
       > "$out/cpack.log" 2>&1
   ) || { cat "$out/cpack.log" >&2; exit 1; }
   rm -rf "$out/_CPack_Packages"

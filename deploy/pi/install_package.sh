@@ -10,13 +10,13 @@ register_qemu() {
   [ -e "$formats/qemu-$1" ] || as_root cp "$rule" "$formats/register"
 }
 
-# install_package RELEASE ARCH MACHINE PACKAGE DIRECTORY: the system gets only what the package
+# install_package ARCH MACHINE PACKAGE DIRECTORY: the system gets only what the package
 # depends on. Fails unless the service's user can then read the packaged configuration.
 install_package() {
-  register_qemu "$3" && as_root rm -rf --one-file-system "$5" &&
-    as_root mmdebstrap --quiet --variant=essential --architectures="$2" --skip=check/qemu \
-      --hook-dir=/usr/share/mmdebstrap/hooks/file-mirror-automount --include="$4" \
-      "$(suite_of "$1")" "$5" "${mirror:?}/debian" &&
-    as_root chroot "$5" setpriv --reuid naru --regid naru --init-groups -- \
+  register_qemu "$2" && as_root rm -rf --one-file-system "$4" &&
+    as_root mmdebstrap --quiet --variant=essential --architectures="$1" --skip=check/qemu \
+      --hook-dir=/usr/share/mmdebstrap/hooks/file-mirror-automount --include="$3" \
+      "${suite:?}" "$4" "${mirror:?}/debian" &&
+    as_root chroot "$4" setpriv --reuid naru --regid naru --init-groups -- \
       narud --check -c /etc/naru/naru.conf
 }

@@ -1,24 +1,16 @@
 # shellcheck shell=bash
-# Chooses the Debian release to build for. Sourced by build.sh and test.sh, after ../packages.sh.
+# The Debian release to build for: 13, because the cross compilers of Debian 12 are too old. Sourced
+# by build.sh and test.sh, after ../packages.sh.
 
-own_release=$(sed -n 's/^VERSION_ID="\(.*\)"/\1/p' /etc/os-release)
+suite=trixie
 mirror=${NARU_PI_MIRROR:-http://deb.debian.org}
 
-suite_of() {
-  case $1 in
-    12) echo bookworm ;;
-    13) echo trixie ;;
-    *) echo "there is no build for release '$1'; use --debian 12 or 13" >&2; return 2 ;;
-  esac
-}
-
-# enter_release RELEASE CHECKOUT COMMAND...: returns if this machine has that release. Otherwise
-# runs the command in a chroot of it, and exits. A compiler needs the libraries of its own release.
-enter_release() {
-  local suite checkout=$2 chroot=$2/build/pi/debian$1/host
-  suite=$(suite_of "$1") || exit
-  [ "$1" != "$own_release" ] || return 0
-  shift 2
+# enter_debian13 CHECKOUT COMMAND...: returns if this machine has Debian 13. Otherwise runs the
+# command in a chroot of it, and exits. A compiler needs the libraries of its own release.
+enter_debian13() {
+  local checkout=$1 chroot=$1/build/pi/host
+  ! grep -qx "VERSION_CODENAME=$suite" /etc/os-release || return 0
+  shift
   if [ ! -d "$chroot$checkout" ]; then
     command -v mmdebstrap > /dev/null || as_root apt-get install -y -qq mmdebstrap || exit
     mkdir -p "${chroot%/*}"

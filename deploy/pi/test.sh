@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # deploy/pi/test.sh: tests of what deploy/pi/build.sh has built, under qemu-user.
 #
-#   deploy/pi/test.sh [--debian 12 | 13] [--no-install] [--no-units] [arm64 | armhf]
+#   deploy/pi/test.sh [--no-install] [--no-units] [arm64 | armhf]
 #
 # Builds what is missing, then: all unit tests, but for those that an emulated process cannot
 # pass (the list below, with the reasons), and one round of a message that a broker keeps over its
@@ -13,12 +13,11 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 source "$root/deploy/packages.sh"
 source "$root/deploy/pi/release.sh"
 source "$root/deploy/pi/install_package.sh"
-arch=arm64 options=() with_units=1 release=''
+arch=arm64 options=() with_units=1
 while [ $# -gt 0 ]; do
   case $1 in
     arm64 | armhf) arch=$1 ;;
     --no-install) options+=("$1") ;;
-    --debian) release=${2:?--debian needs 12 or 13} options+=("$1" "$2"); shift ;;
     --no-units) with_units=0 ;;
     --help | -h) sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//p}' "${BASH_SOURCE[0]}"; exit 0 ;;
     *) echo "test.sh: there is no option $1; see --help" >&2; exit 2 ;;
@@ -29,7 +28,7 @@ case $arch in
   arm64) emulator=qemu-aarch64 ;;
   armhf) emulator=qemu-arm ;;
 esac
-build=$root/build/pi/${release:+debian$release/}$arch
+build=$root/build/pi/$arch
 system=$build-system
 run=("$emulator" -L "$system")
 
@@ -39,11 +38,11 @@ NOT_HERE=(
 
 "$root/deploy/pi/build.sh" "${options[@]}" "$arch" || exit 1
 [ "$with_units" -eq 0 ] || "$root/deploy/pi/build.sh" "${options[@]}" "$arch" naru_unit || exit 1
-# For another release, build.sh has installed the emulator only in its chroot.
+# On Debian 12, build.sh has installed the emulator only in its chroot.
 if ! command -v "$emulator" > /dev/null && [[ ${options[*]} != *--no-install* ]]; then
   as_root apt-get install -y -qq --no-install-recommends qemu-user > /dev/null || exit 1
 fi
-install_package "${release:-$own_release}" "$arch" "${emulator#qemu-}" \
+install_package "$arch" "${emulator#qemu-}" \
   "$(ls -t "$build"/packages/naru_*.deb | head -n 1)" "$system" || exit 1
 
 passed=0 failed=0

@@ -208,7 +208,7 @@ stage_deployment() {
 }
 
 # The first test builds the archive.
-stage_archive() { run_pytest 0 $ARCHIVE -m "$(by_mode 'not long' '')" --timeout 1800; }
+stage_archive() { with_kafka4 run_pytest 0 $ARCHIVE -m "$(by_mode 'not long' '')" --timeout 1800; }
 
 stage_archive_arm64() {
   # shellcheck source=deploy/pi/install_package.sh
@@ -245,10 +245,11 @@ stage_sinks() {
     run_pytest $((2 * JOBS)) $SINKS --timeout 600
 }
 
-stage_kafka4() {
-  install_kafka build/kafka4 -Dkafka.version=$KAFKA4_VERSION &&
-    NARU_KAFKA=$PWD/build/kafka4 stage_kafka
+with_kafka4() {
+  install_kafka build/kafka4 -Dkafka.version=$KAFKA4_VERSION && NARU_KAFKA=$PWD/build/kafka4 "$@"
 }
+
+stage_kafka4() { with_kafka4 stage_kafka; }
 
 # network_faults WORKERS [PART]: both apply to --long. Part 1 has the replicated clusters.
 network_faults() {
@@ -428,10 +429,7 @@ stage_soak() {
 
 # ---- other systems
 
-test_pi() {
-  run_counting nice -n 10 deploy/pi/test.sh --debian 12 "$1" &&
-    run_counting nice -n 10 deploy/pi/test.sh --debian 13 --no-units "$1"
-}
+test_pi() { run_counting nice -n 10 deploy/pi/test.sh "$1"; }
 stage_pi_arm64() { test_pi arm64; }
 stage_pi_armhf() { test_pi armhf; }
 stage_pi() { stage_pi_arm64 && stage_pi_armhf; }
