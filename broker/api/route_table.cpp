@@ -531,7 +531,7 @@ constexpr auto rows = std::to_array<RouteRow>({
   {"GET", "v1/sinks/{sink}", get_definition, Role::admin,
    {"getSink", "Show a sink that was defined through the API", "SinkDefinition"},
    "with_version", {.key = record_set}},
-  {"PUT", "v1/sinks/{sink}", put_definition, Role::admin,
+  {"PUT", "v1/sinks/{sink}", put_sink, Role::admin,
    {"putSink", "Create or replace a sink", "SinkDefinition", "SinkRequest", "200 201"},
    "if_version",
    {.key = record_set,

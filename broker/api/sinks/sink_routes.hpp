@@ -6,6 +6,7 @@
 namespace naru::broker {
 
 Answer get_sink_options(Call call);
+Answer put_sink(Call call);
 Answer list_sinks(Call call);
 Answer test_sink(Call call);
 Answer pause_sink(Call call);

@@ -247,6 +247,15 @@ def test_start_at_latest_skips_only_what_is_older_than_the_sink(scripted, start_
     assert sorted(numbers(working.requests)) == [3, 4, 5]
 
 
+@pytest.mark.parametrize(("version", "status"), [(5, 409), (6, 201)])
+def test_a_definition_needs_format_6_for_start_at(scripted, start_broker, version, status):
+    server = scripted()
+    settings = f"max_format_version {version}\napi_sink_host 127.0.0.1:{server.port}"
+    broker = start_broker(settings, STREAM)
+    definition = {"kind": "http", "from": "reports", "url": server.url, "start_at": "latest"}
+    assert broker.api("PUT", "/v1/sinks/main", definition)[0] == status
+
+
 @pytest.mark.measures
 def test_a_hung_service_holds_up_neither_a_reload_nor_a_stop(scripted, start_broker, join):
     released = threading.Event()
