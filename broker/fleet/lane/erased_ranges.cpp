@@ -2,6 +2,7 @@
 #include "broker/fleet/lane/erased_ranges.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 #include "broker/fleet/alert/watch_rows.hpp"
 #include "broker/fleet/lane/state_merge.hpp"
@@ -22,7 +23,7 @@ std::span<const MeasurementTimes::Span> exact_erased_ranges(const MeasurementTim
 }
 
 void add_erased_range(MeasurementTimes& erased, MeasurementTimes::Span range) {
-  ErasedSpans spans{std::from_range, exact_erased_ranges(erased)};
+  auto spans = std::ranges::to<ErasedSpans>(exact_erased_ranges(erased));
   const auto includes = [&](const MeasurementTimes::Span& each) {
     return each.from <= range.from && range.to <= each.to;
   };
