@@ -8,7 +8,7 @@
 #
 #   (nothing)     unit tests, simulators, and real tests of MQTT, kills, failover, Kafka, commands
 #   --all         also most other system tests, the dashboard's tests and power losses
-#   --ci          the gate: more tests, the linters, -Werror and ASan; a skip fails it
+#   --ci          the gate: more tests, the linters and -Werror; a skip fails it
 #   --quick       the gate's source checks, release build, unit tests and system tests
 #   --long        these groups of long tests, or all of them
 #   --only        only these stages, in the gate's size or with --long in their full size
@@ -102,7 +102,7 @@ QUICK="$SOURCE_CHECKS build-release unit system"
 DEFAULT="build-basic unit $SIMULATORS basic-system kill-loop"
 ALL="build-release $PRODUCT_TESTS"
 GATE="$SOURCE_CHECKS build-release fuzz-targets $PRODUCT_TESTS deployment archive sinks faults
-      planted-faults demo aging build-asan system-asan whole-fleet-asan"
+      whole-fleet demo aging"
 
 # The groups of --long: name | stages. NAME:K/N is the Kth of N parts of a stage.
 LONG=(
@@ -145,9 +145,10 @@ LONG=(
   "replica-seeds-4 | build-release replica-simulator:4/5"
   "replica-seeds-5 | build-release replica-simulator:5/5"
   "operator-seeds  | build-release operator-simulator"
+  "planted-faults  | build-release planted-faults"
   "year            | build-release fleet-simulator fleet-years"
   "asan-unit       | build-asan unit-asan"
-  "asan            | build-release build-asan system-asan floods-asan"
+  "asan            | build-release build-asan system-asan whole-fleet-asan floods-asan"
   "tsan            | build-release build-tsan unit-tsan system-tsan:1/2"
   "tsan-cluster    | build-release build-tsan system-tsan:2/2"
   "tsan-floods     | build-release build-tsan floods-tsan"

@@ -12,6 +12,16 @@ jobs:
   gate:
     runs-on: ubuntu-latest
     timeout-minutes: 240
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - name: gate
+            command: .ci/run
+          - name: sanitized  # These stages would take the gate beyond an hour.
+            command: >-
+              test/run.sh --ci --only
+              build-release,planted-faults,build-asan,system-asan,whole-fleet-asan
     container:
       image: debian:13
       options: --privileged --init  # The tests create network and mount namespaces.
@@ -30,11 +40,11 @@ jobs:
           path: |
             ~/.cache/ccache
             ~/.cache/naru
-          key: caches-${{ github.sha }}
-          restore-keys: caches-
-      - run: .ci/run
+          key: caches-${{ matrix.name }}-${{ github.sha }}
+          restore-keys: caches-${{ matrix.name }}-
+      - run: ${{ matrix.command }}
       - uses: actions/upload-artifact@v4
         if: failure()
         with:
-          name: test-logs
+          name: test-logs-${{ matrix.name }}
           path: build/test-logs/*.log

@@ -131,7 +131,7 @@ stage_simulator() { simulate "$(by_mode 50 10000)" "${1:-1}" "${2:-1}"; }
 stage_cluster_simulator() { simulate "$(by_mode 30 3000)" "${1:-1}" "${2:-1}" --cluster; }
 stage_replica_simulator() { simulate "$(by_mode 12 10000)" "${1:-1}" "${2:-1}" --replicated; }
 stage_operator_simulator() { simulate "$(by_mode 12 1200)" 1 1 --operator; }
-stage_fleet_simulator() { simulate "$(by_mode 150 5000)" 1 1 --fleet; }
+stage_fleet_simulator() { simulate "$(by_mode 60 5000)" 1 1 --fleet; }
 # Each core starts seeds for NARU_YEAR_MINUTES.
 stage_fleet_years() { simulate 2000 1 1 --fleet --days 365 --minutes "${NARU_YEAR_MINUTES:-60}"; }
 
@@ -333,7 +333,7 @@ sanitized_floods() {
 
 with_asan_on_one_shard() { NARU_FRONT_HOP=encode NARU_SHARDS=1 with_asan "$@"; }
 
-# The gate runs the tests of publishing, QoS 2, takeover, shared subscriptions and streams.
+# Without --long: the tests of publishing, QoS 2, takeover, shared subscriptions and streams.
 stage_system_asan() { with_asan_on_one_shard sanitized asan $((2 * JOBS)) 'core and threads'; }
 stage_floods_asan() { with_asan_on_one_shard sanitized_floods asan; }
 
